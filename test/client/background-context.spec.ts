@@ -76,7 +76,7 @@ describeWithRedisServer("The application's async context", () => {
     expect(sentInRequests()).toEqual([]);
   });
 
-  test("does not reach a waiter's polls, and is there again when the waiter runs", async () => {
+  test("does not reach a waiter's polls, but is restored for the waiter's work", async () => {
     const [locks, other] = [await client(), await client()];
     await other.acquire('a', { ttl: '1m', renew: false });
     sent = [];

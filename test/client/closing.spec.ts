@@ -8,7 +8,7 @@ import { rejection } from '../support/outcomes.js';
 import { describeWithRedisServer, describeWithRedis, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
 import { deferred } from '../support/wait-for.js';
 
-describeWithRedisServer('Background work that is going while its client closes', () => {
+describeWithRedisServer('Background work that is running while its client closes', () => {
   const fixture = LockFixture.use();
 
   test('has its next command rejected at once, so that no timeout keeps the process alive', async () => {
@@ -21,7 +21,7 @@ describeWithRedisServer('Background work that is going while its client closes',
     });
   });
 
-  test("isn't reported for the loss of a lock that the application never took", async () => {
+  test('reports no loss for a lock that the application never acquired', async () => {
     const locks = fixture.client();
     const storing = deferred();
     const stored = deferred<boolean>();

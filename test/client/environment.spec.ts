@@ -39,7 +39,7 @@ describeWithRedisServer('Options that are strings from the environment', () => {
     });
   });
 
-  test.each(['30', '30 ', '30.000'])('ttl %p gets the warning that 30 gets', (ttl) => {
+  test.each(['30', '30 ', '30.000'])('ttl %p gets the same warning as the number 30', (ttl) => {
     fixture.client({ ttl: ttl as never });
     expect(fixture.warnings).toEqual([expect.stringContaining("write '30s'")]);
   });

@@ -19,7 +19,7 @@ describe.each(['down', 'MISCONF', 'NOREPLICAS', 'READONLY'] as const)('Work that
     return 'done';
   };
 
-  test('has its result stored when the trouble ends, and the delay is logged once', async () => {
+  test('has its result stored when Redis recovers, and the delay is logged once', async () => {
     const locks = fixture.client();
     const { result, ms } = await timed(async () => locks.idempotent('pay', troubleFor(8_000)));
     expect([result, await locks.idempotent('pay', () => 'again')]).toEqual(['done', 'done']);
@@ -27,7 +27,7 @@ describe.each(['down', 'MISCONF', 'NOREPLICAS', 'READONLY'] as const)('Work that
     expect(logged(fixture, 'WRITE_DELAYED')).toEqual([expect.stringContaining('"pay" has ended, but its record')]);
   });
 
-  test('logs no delay for a moment of trouble', async () => {
+  test('logs no delay if Redis recovers quickly', async () => {
     await fixture.client().idempotent('pay', troubleFor(200));
     await fixture.sleep(5_000);
     expect([...logged(fixture, 'WRITE_DELAYED'), ...logged(fixture, 'REDIS_REFUSING')]).toEqual([]);
@@ -64,7 +64,7 @@ describe.each(['down', 'MISCONF', 'NOREPLICAS', 'READONLY'] as const)('Work that
   });
 });
 
-describe('A store that renews leases but refuses results for good', () => {
+describe('With a store that renews leases but always refuses results, the client', () => {
   const fixture = VirtualFixture.use('memory');
 
   function client() {
@@ -74,7 +74,7 @@ describe('A store that renews leases but refuses results for good', () => {
     return fixture.client({ store, shutdown: { drain: '3s' } });
   }
 
-  test('has logged that the work is not recorded when close() resolves', async () => {
+  test('logs the unrecorded work before close() resolves', async () => {
     const locks = client();
     const call = rejection(locks.idempotent('pay', () => 'done'));
     await fixture.sleep(100);
@@ -92,7 +92,7 @@ describe('A store that renews leases but refuses results for good', () => {
 describe('A plain task whose lock was taken during its work', () => {
   const fixture = VirtualFixture.use();
 
-  test('still throws', async () => {
+  test('still throws LockLostError', async () => {
     const run = fixture.client().guard('report', async () => fixture.redis.del(fixture.redisKey('scheduler:report')));
     expect(await rejection(run())).toMatchObject({ code: 'LOCK_LOST', reason: 'taken' });
   });
@@ -130,7 +130,7 @@ describe('On Redlock', () => {
     expect(stored.flatMap((text) => JSON.parse(text ?? '[]'))).toHaveLength(1);
   });
 
-  test('one full server is logged and shown although no caller fails, and clears without calls', async () => {
+  test('a server that is out of memory is logged and shown although no caller fails, and the problem clears without calls', async () => {
     const locks = fixture.client();
     const refused = recordEvents(locks, 'refused');
     await fixture.sleep(100);

@@ -69,7 +69,7 @@ describe('holdLocks', () => {
     });
   });
 
-  test('an inner transaction re-enters what the outer one holds, and leaves its own locks to it', async () => {
+  test('an inner transaction re-enters the outer locks, and its own locks stay held until the outer transaction ends', async () => {
     const { client } = fixture.client({ wait: 0 });
     await holdLocks(async () => {
       await client.run('order', () => 1);
@@ -82,7 +82,7 @@ describe('holdLocks', () => {
     await fixture.expectFree();
   });
 
-  test('does not hold the free one of several keys if another is busy', async () => {
+  test('holds none of several keys if one is busy', async () => {
     const { client } = fixture.client();
     await fixture.heldElsewhere('stock');
     await holdLocks(async () => {
@@ -108,7 +108,7 @@ describe('holdLocks', () => {
   test.each([
     ['throw', { error: expect.any(LockLostError) }],
     ['warn', { value: undefined }],
-  ] as const)('verify after the lease has ended, with onLost: %s', async (onLost, expected) => {
+  ] as const)('verify follows onLost: %s after the lease has expired', async (onLost, expected) => {
     const { client } = fixture.client();
     const outcome = outcomeOf(
       holdLocks(async (verify) => {

@@ -10,7 +10,7 @@ import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
 const work = (): number => 1;
 const more = { ttl: '10m', wait: '1m' } as object;
 
-describeWithRedis('An argument without effect', () => {
+describeWithRedis('An ignored argument', () => {
   const fixture = NestFixture.use();
 
   test.each<[string, (locks: LockClient) => unknown]>([
@@ -46,7 +46,7 @@ describeWithRedis('An argument without effect', () => {
     expect(fixture.logs.of('warn')).toEqual([expect.stringContaining('The namespace "shop:<tenant>" ignores')]);
   });
 
-  test('is a process warning where there is no client', async () => {
+  test('is logged to the console if there is no client', async () => {
     const emitted = jest.spyOn(console, 'warn').mockImplementation(() => {});
     fixture.closeLater(() => emitted.mockRestore());
     RedisLockModule.forRootAsync({ useFactory: () => ({ store: 'memory' }), name: 'other', ...more });

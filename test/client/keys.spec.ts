@@ -22,7 +22,7 @@ const keys = [
 describeWithRedisServer('Input: keys', () => {
   const fixture = LockFixture.use();
 
-  test('case 52: every string is a lock of its own, to all clients, and all are held at once', async () => {
+  test('case 52: every string names a separate lock, the same for all clients, and all can be held at once', async () => {
     const [client, other] = [fixture.client(), fixture.client()];
     expect(new Set(keys).size).toBe(keys.length);
     const locks = await Promise.all(keys.map(async (key) => client.acquire(key, { ttl: '1m', wait: 0 })));
@@ -46,7 +46,7 @@ describeWithRedisServer('Input: keys', () => {
     );
   });
 
-  test('case 52: every string excludes within one process', async () => {
+  test('case 52: every string gives mutual exclusion within one process', async () => {
     const client = fixture.client();
     for (const key of keys) {
       let inside = 0;

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { createLockClient, type LockClient } from 'nestjs-redis-lock';
 
-test('a key or a name with line breaks writes no lines of its own into the log', async () => {
+test('line breaks in a key or a name add no lines to the log', async () => {
   const lines: string[] = [];
   await using locks = createLockClient({
     store: 'memory',

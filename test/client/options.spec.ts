@@ -123,7 +123,7 @@ describe('Input: options', () => {
     expect(await rejection(fixture.client().acquire('order', options as never))).toMatchObject({ message });
   });
 
-  test('a message names the client for its own options, and the lock for those of a call', async () => {
+  test('an error names the client for a client option, and the lock for a call option', async () => {
     expect(() => createLockClient({ store: 'memory', ttl: -1 })).toThrow(/^createLockClient: option "ttl" must be /);
     await expect(fixture.client().acquire('order', { ttl: -1 })).rejects.toThrow(
       /^Lock "order": option "ttl" must be /,

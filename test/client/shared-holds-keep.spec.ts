@@ -12,7 +12,7 @@ function storeOf(locks: LockClient): LockStore {
   return (Reflect.get(locks, 'deps') as { store: LockStore }).store;
 }
 
-describeWithRedis('The keep of a shared hold', () => {
+describeWithRedis('The "keep" reservation of a shared hold', () => {
   const fixture = LockFixture.use();
 
   function inMemory(): LockClient {
@@ -42,7 +42,7 @@ describeWithRedis('The keep of a shared hold', () => {
       ['b -b -a C -C', 'kept released released', false],
       ['b -b C -C -a', 'kept released released', false],
       ['-a b -b C -C', 'kept kept released', false],
-    ])('after %s, the releases are %s', async (steps, expected, staysLocked) => {
+    ])('after the steps %s, the releases return %s', async (steps, expected, staysLocked) => {
       const locks = open();
       const first = await locks.acquire('order');
       const text = first.serialize(KEEP);
@@ -63,7 +63,7 @@ describeWithRedis('The keep of a shared hold', () => {
       await fixture.expectNothingLeft();
     });
 
-    test('ends with a job that has joined and crashed', async () => {
+    test('ends if a job joins and then crashes', async () => {
       const locks = open();
       const lock = await locks.acquire('order');
       lock.serialize(KEEP);

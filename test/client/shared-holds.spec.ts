@@ -156,7 +156,7 @@ describeWithRedisServer('Shared holds', () => {
     await expect(client.join('lock:1:12:0:order')).rejects.toMatchObject({ code: 'LOCK_ARGUMENT' });
   });
 
-  test('a client that shuts down joins nothing, and a lock that was joined counts for its drain', async () => {
+  test('a client that is shutting down rejects join, and its drain waits for locks that it has already joined', async () => {
     const [mine] = twoNodes();
     const theirs = fixture.client({ shutdown: { drain: '50s' } });
     const lock = await mine.acquire('order');

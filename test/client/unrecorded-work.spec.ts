@@ -129,17 +129,20 @@ describe('The record of finished work', () => {
     expectBetween(ms, limitMs, limitMs + 500);
   });
 
-  test.each([0, 1_700])('is marked in time, when the work takes %d ms of a fixed lease of 2 s', async (workMs) => {
-    const { store, work } = failing(FAULTS['refuses its size']);
-    const locks = fixture.client({ store, ttl: '2s', renew: false });
-    expect(await locks.idempotent('pay', async () => fixture.sleep(workMs).then(work))).toBe(RESULT);
-    const repeat = await rejection(locks.idempotent('pay', () => 'again'));
-    expect(repeat).toMatchObject({ code: 'LOCK_ANSWER_NOT_KEPT', reason: 'tooLarge' });
-    expect(logged('RESULT_TOO_LARGE')).toHaveLength(1);
-    expect([repeat, ...fixture.warnings].join()).not.toMatch(/raise/i);
-  });
+  test.each([0, 1_700])(
+    'is marked as too large in time if the work takes %d ms of a fixed 2 s lease',
+    async (workMs) => {
+      const { store, work } = failing(FAULTS['refuses its size']);
+      const locks = fixture.client({ store, ttl: '2s', renew: false });
+      expect(await locks.idempotent('pay', async () => fixture.sleep(workMs).then(work))).toBe(RESULT);
+      const repeat = await rejection(locks.idempotent('pay', () => 'again'));
+      expect(repeat).toMatchObject({ code: 'LOCK_ANSWER_NOT_KEPT', reason: 'tooLarge' });
+      expect(logged('RESULT_TOO_LARGE')).toHaveLength(1);
+      expect([repeat, ...fixture.warnings].join()).not.toMatch(/raise/i);
+    },
+  );
 
-  test('replaces its mark if the fault has ended just before that', async () => {
+  test('replaces its "too large" mark with the result if the store recovered just before the mark was written', async () => {
     let hasEnded = false;
     const { store, work } = failing((text) => !(hasEnded ||= text === MARK) && permanent);
     const locks = fixture.client({ store });
@@ -150,20 +153,20 @@ describe('The record of finished work', () => {
   test.each([
     ['the errors are temporary', temporary, RESULT],
     ['the result is short', permanent, 'short'],
-  ])('is not marked if %s', async (_, error, result) => {
+  ])('is not marked as too large if %s', async (_, error, result) => {
     const { store, work } = failing((text, ms) => text !== MARK && ms < 8_000 && error);
     const locks = fixture.client({ store });
     await locks.idempotent('pay', () => (work(), result));
     expect(await locks.idempotent('pay', () => 'again')).toBe(result);
   });
 
-  test('of a plain task waits for the lease that its work has extended', async () => {
+  test('is retried during the extended lease if a plain task has extended its lock', async () => {
     const { store, work } = failing(FAULTS['down for 15 s']);
     await fixture.client({ store, ttl: '2s' }).guard('report', async () => currentLock().extend('1m').then(work))();
     expect(logged('RESULT_NOT_RECORDED')).toEqual([]);
   });
 
-  test("of a plain task waits for one ttl from the work's end", async () => {
+  test("is retried for one ttl after a plain task's work ends", async () => {
     const { store, work } = failing(FAULTS.refuses);
     const run = fixture.client({ store }).guard('report', async () => fixture.sleep(20_000).then(work), { ttl: '5s' });
     expectBetween((await timed(run)).ms, 25_000, 25_300);
@@ -183,7 +186,7 @@ describe('An idempotent call whose read under the lock fails for 20 s', () => {
     return fixture.client({ store, wait: '1m' });
   }
 
-  test('runs afterwards, with most of its fixed lease and no cooldown before it', async () => {
+  test('runs once the read succeeds, with most of its fixed lease left and without waiting for a cooldown', async () => {
     const options = { ttl: '15s', renew: false, minHold: '12s' } as const;
     expectBetween(await client().idempotent('pay', (lock) => lock.remaining, options), 11_800, 15_000);
     expectBetween(fixture.now, 20_000, 21_000);
@@ -194,7 +197,7 @@ describe('An idempotent call whose read under the lock fails for 20 s', () => {
     ['its signal', 'LOCK_ABORTED', 7_000],
     ['a shutdown', 'LOCK_UNAVAILABLE', 7_000],
     ['a permanent error', 'LOCK_UNAVAILABLE', 0],
-  ])('ends with %s', async (cause, code, ms) => {
+  ])('is rejected because of %s', async (cause, code, ms) => {
     const locks = client(ms ? temporary : permanent);
     if (cause === 'a shutdown') setTimeout(() => beginShutdown(locks), ms);
     const options =

@@ -50,7 +50,7 @@ describe('The event "warning"', () => {
   test.each([
     ['throws', (): never => JSON.parse('{') as never],
     ['rejects', async (): Promise<never> => Promise.reject(new Error('no'))],
-  ])('is not emitted about its own listener that %s', async (_, fail) => {
+  ])('is not emitted again if its own listener %s', async (_, fail) => {
     const locks = open();
     const listener = jest.fn<() => unknown>(fail);
     locks.events.on('warning', listener);
@@ -75,7 +75,7 @@ describe('The option "warnings"', () => {
     expect([codes(), emitted]).toMatchObject([['FORCE_RELEASED'], [{ code: 'FORCE_RELEASED' }]]);
   });
 
-  test("'throw' leaves warnings that aren't a misuse as they are", async () => {
+  test("'throw' affects only warnings about misuse", async () => {
     await loseLock(open({ warnings: 'throw' }));
     expect(codes()).toEqual(['FORCE_RELEASED', 'LOCK_LOST']);
   });
@@ -210,7 +210,7 @@ describe("With warnings: 'throw'", () => {
     });
   });
 
-  test('nested calls that are awaited pass', async () => {
+  test('awaited nested calls do not throw', async () => {
     const locks = strict();
     const nested = async (): Promise<number> => locks.run('order', () => 1);
     expect(await locks.run('order', async () => Promise.all([nested(), nested()]))).toEqual([1, 1]);

@@ -120,10 +120,10 @@ describeWithRedisServer('The callbacks of an election', () => {
   });
 });
 
-describeWithRedisServer('The end of an election', () => {
+describeWithRedisServer('An election', () => {
   const fixture = ElectionFixture.use();
 
-  test('on close() notifies the leader, lets it acquire other locks, and elects the next candidate at once', async () => {
+  test('that ends on close() notifies the leader, lets it acquire other locks, and elects the next candidate at once', async () => {
     const client = fixture.client({ shutdown: { drain: '30s' } });
     const a = fixture.candidate('a', client, {
       onRevoked: async () => client.run('farewell', () => fixture.history.push('farewell')),
@@ -142,7 +142,7 @@ describeWithRedisServer('The end of an election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('on close() is forced by the drain if the leader does not finish its work', async () => {
+  test('ends when the drain of close() times out, if the leader does not finish its work', async () => {
     const client = fixture.client({ shutdown: { drain: '200ms' } });
     const lost = recordEvents(client, 'lost');
     fixture.candidate('a', client, { onElected: async () => new Promise(() => {}) });
@@ -159,16 +159,13 @@ describeWithRedisServer('The end of an election', () => {
     ['wait', { onElected: () => 1, wait: '1s' }, 'wait'],
     ['a ttl of 0', { onElected: () => 1, ttl: 0 }, 'ttl'],
   ];
-  test.each(wrong)(
-    'never comes for invalid options, which throw a LockArgumentError that names them: %s',
-    (_, options, name) => {
-      const elect = (): Election => fixture.client().elect('scheduler', options as ElectionOptions);
-      expect(elect).toThrow(LockArgumentError);
-      expect(elect).toThrow(`"${name}"`);
-    },
-  );
+  test.each(wrong)('throws a LockArgumentError that names an invalid option: %s', (_, options, name) => {
+    const elect = (): Election => fixture.client().elect('scheduler', options as ElectionOptions);
+    expect(elect).toThrow(LockArgumentError);
+    expect(elect).toThrow(`"${name}"`);
+  });
 
-  test('comes at the end of an await using block', async () => {
+  test('ends with its await using block', async () => {
     {
       await using a = fixture.candidate('a');
       await fixture.happened('a elected');

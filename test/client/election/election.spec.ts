@@ -56,7 +56,7 @@ describeWithRedisServer('Leader election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('tells a leader why it lost its lock, and lets it run again', async () => {
+  test('tells a leader why it lost its lock, and lets it be elected again', async () => {
     const client = fixture.client();
     const signals: AbortSignal[] = [];
     const a = fixture.candidate('a', client, { onElected: ({ signal }) => signals.push(signal) });
@@ -106,10 +106,10 @@ describeWithRedisServer('Leader election', () => {
   });
 });
 
-describe('The times and commands of an election', () => {
+describe('Leader election (timing and commands)', () => {
   const fixture = VirtualFixture.use();
 
-  test('notifies a leader that is cut off before it elects another', async () => {
+  test('notifies a disconnected leader before electing another', async () => {
     const history: [what: string, at: number][] = [];
     const note = (what: string): void => void history.push([what, fixture.now]);
     const client = fixture.client();

@@ -121,7 +121,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
       },
     );
 
-    test.each(['SET', 'LPUSH'])('because %s has put something else in place of the token counter', async (command) => {
+    test.each(['SET', 'LPUSH'])('because %s has replaced the token counter with foreign data', async (command) => {
       await fixture.redis.call(command, fixture.fence, 'text');
       expect(await problemOf(fixture.client())).toMatchObject([{ reason: 'refusing' }]);
       expect(await fixture.redisKeys()).toEqual([fixture.fence]);
@@ -136,7 +136,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
     });
   });
 
-  test('is degraded while a replica is missing that locks wait for', async () => {
+  test('is degraded while a required replica is missing', async () => {
     const master = await fixture.ownRedis();
     const follow = ['--replicaof', '127.0.0.1', String(master.port), '--repl-diskless-sync-delay', '0'];
     const client = fixture.client({ connection: master.url, replicas: { ack: 1 } });
@@ -168,7 +168,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
     expect(problems).toEqual([{ reason: 'replicas_missing', message: expect.stringContaining(message) }]);
   });
 
-  test('is down once the client drains, and it closes nothing itself', async () => {
+  test('is down once the client drains, and the health check itself closes nothing', async () => {
     const client = fixture.client();
     await client.health();
     expect(await client.run('order', () => 'done')).toBe('done');

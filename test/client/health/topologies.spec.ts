@@ -40,10 +40,10 @@ describeWithRedisServer('The health of a client of three Redlock servers', () =>
   });
 });
 
-describe.each(['redis', 'redlock'] as const)('The time of a health check on %s', (backend) => {
+describe.each(['redis', 'redlock'] as const)('A health check on %s', (backend) => {
   const fixture = VirtualFixture.use(backend);
 
-  test('is at most its timeout while Redis hangs', async () => {
+  test('returns within its timeout while Redis hangs', async () => {
     const client = fixture.client();
     await connected(client);
     fixture.cutOff(client);
@@ -52,7 +52,7 @@ describe.each(['redis', 'redlock'] as const)('The time of a health check on %s',
     expect(ms).toBeLessThanOrEqual(301);
   });
 
-  test('is none once Redis is known to be down', async () => {
+  test('returns at once if Redis is known to be down', async () => {
     const client = fixture.client();
     await connected(client);
     fixture.stopServers();

@@ -113,7 +113,7 @@ describeWithRedisServer('Idempotent calls', () => {
       /no JSON/,
     ],
   ])(
-    'throw an error that carries a result which JSON cannot represent, and do not run again: %s',
+    'throw an error that carries the result if JSON cannot represent it, and do not run again: %s',
     async (_, value, why) => {
       const client = fixture.client();
       const { work, runs } = counted(() => value);
@@ -157,7 +157,7 @@ describeWithRedisServer('Idempotent calls', () => {
   });
 });
 
-describe('The times and commands of idempotent calls: they', () => {
+describe('Idempotent calls (timing and commands)', () => {
   const fixture = VirtualFixture.use();
 
   test('run once, and return the stored result to later calls of any client without a lock', async () => {
@@ -183,7 +183,7 @@ describe('The times and commands of idempotent calls: they', () => {
     expectBetween(await fixture.redis.pttl(name), 3_599_998, 3_600_000);
   });
 
-  test('run again after "keep"', async () => {
+  test('run again once "keep" has passed', async () => {
     const client = fixture.client();
     const { work, runs } = counted((run) => run);
     await client.idempotent('pay', work, { keep: 100 });
@@ -194,7 +194,7 @@ describe('The times and commands of idempotent calls: they', () => {
     expect(runs()).toBe(2);
   });
 
-  test('honour wait and signal like run while the key is busy', async () => {
+  test('honour wait and signal while the key is busy, as run() does', async () => {
     const client = fixture.client();
     await using held = await fixture.client().acquire('pay');
     const { work, runs } = counted(() => 1);

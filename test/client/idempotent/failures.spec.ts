@@ -35,7 +35,7 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(fixture.warnings).toEqual([expect.stringMatching(new RegExp(`RESULT_EMPTIED.*"label:1".* ${type},`))]);
   });
 
-  test('count as done if Redis refuses the result for its size', async () => {
+  test('count as done if Redis refuses the result as too large', async () => {
     await fixture.redis.config('SET', 'proto-max-bulk-len', '1mb');
     const client = fixture.client({ ttl: '6s' });
     expect(await client.idempotent('export', () => 'x'.repeat(1.1e6), { maxBytes: 2e6 })).toHaveLength(1.1e6);

@@ -60,7 +60,7 @@ describeWithRedisServer('Nested idempotent calls', () => {
     expect(await rejection(client.idempotent('pay', () => 1))).toBeInstanceOf(LockShutdownError);
   });
 
-  test('that outlive the outer call count as calls of their own', async () => {
+  test('that outlive the outer call count as separate calls', async () => {
     const client = fixture.client();
     const over = deferred();
     const { child } = await (async () => {

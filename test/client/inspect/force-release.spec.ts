@@ -194,10 +194,10 @@ describeWithRedisServer('forceRelease', () => {
   });
 });
 
-describe('The time until forceRelease can notify', () => {
+describe('forceRelease (timing)', () => {
   const fixture = VirtualFixture.use();
 
-  test('notifies a holder that never waited only once it has held a lock for more than a second', async () => {
+  test('cannot notify a holder that never waited until it has held a lock for more than a second', async () => {
     const [holder, admin] = [fixture.client(), fixture.client()];
     for (let n = 0; n < 20; n++) await holder.run('short', () => undefined);
     const lock = await holder.acquire('order', { ttl: '1m' });

@@ -19,7 +19,7 @@ describeWithRedisServer('Several keys, on a loss or at the end of their lease,',
     await fixture.expectNothingLeft();
   });
 
-  test('are all lost with one of them: the signal aborts, the call fails, and the others are released', async () => {
+  test('are all lost if one is lost: the signal aborts, the call fails, and the others are released', async () => {
     const client = fixture.client();
     const lostKeys = recordEvents(client, 'lost');
     const error = await rejection(

@@ -84,7 +84,7 @@ describe('A caller that waits for one lock while it holds another', () => {
     );
   });
 
-  test('finds the key among those it holds if it waits for itself', async () => {
+  test('gets an error that lists the requested key as held if the caller waits for itself', async () => {
     const { holding } = await timeoutErrorOf(async (client) =>
       client.run('x', async () =>
         client.run('a', async () => client.run('a', () => 1, { ...BRIEFLY, reentrant: false })),
@@ -96,11 +96,11 @@ describe('A caller that waits for one lock while it holds another', () => {
   test.each<[what: string, work: (client: LockClient) => Promise<unknown>]>([
     ['holds nothing', async (client) => client.run('b', () => 1, BRIEFLY)],
     [
-      'has held something',
+      'has already released its other lock',
       async (client) => client.run('a', () => 1).then(async () => client.run('b', () => 1, BRIEFLY)),
     ],
     [
-      'waits for a call beside it in its own lock',
+      'waits for a parallel nested call inside its own lock',
       async (client) =>
         client.run('a', async () => {
           const open = deferred();
@@ -120,7 +120,7 @@ describe('A caller that waits for one lock while it holds another', () => {
   });
 });
 
-describe('A caller that wants the lock that it is inside of, with reentrant: false', () => {
+describe('A nested call that requests the enclosing lock with reentrant: false', () => {
   const ALREADY_HELD =
     /The caller already holds this lock\. Set "reentrant: true", or do the inner work without a lock\.$/;
 

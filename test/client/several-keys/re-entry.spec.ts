@@ -58,7 +58,7 @@ describeWithRedisServer('Several keys inside other locks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('leave a re-entered key with the outer call if another key is busy', async () => {
+  test('leave a re-entered key held by the outer call if another key is busy', async () => {
     const client = fixture.client();
     const busy = await fixture.client().acquire('b');
     await client.run('a', async (outer) => {

@@ -157,7 +157,7 @@ describeWithRedisServer('Several keys at once', () => {
   });
 });
 
-describe('The times and commands of several keys: they', () => {
+describe('Several keys (timing and commands)', () => {
   const fixture = VirtualFixture.use();
 
   test('cost one script per key to acquire and one to release, without contention', async () => {

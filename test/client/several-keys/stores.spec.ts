@@ -29,7 +29,7 @@ function severalKeys(make: () => Promise<LockClient>): void {
     for (const key of lock.keys) expect(await other.isLocked(key)).toBe(false);
   });
 
-  test('are lost with one of them, and the others are released', async () => {
+  test('are all lost if one is lost, and the others are released', async () => {
     const client = await make();
     const lock = await client.acquire(['a', 'b', 'c']);
     await makeLost(client, 'b');
@@ -88,7 +88,7 @@ describeWithRedisServer('Several keys of a Cluster, in different slots', () => {
   });
 });
 
-describeWithRedisServer('Several keys of Redlock', () => {
+describeWithRedisServer('Several keys on Redlock', () => {
   const servers = RedlockServers.use(3);
   severalKeys(async () => servers.connectedClient());
 

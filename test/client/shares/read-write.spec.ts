@@ -166,7 +166,7 @@ describeWithRedisServer('A read/write lock', () => {
   });
 });
 
-describe('The leases and commands of a read/write lock', () => {
+describe('A read/write lock (leases and commands)', () => {
   const fixture = VirtualFixture.use();
 
   const twoNodes = () => locksOf(fixture);
@@ -216,7 +216,7 @@ describe('The leases and commands of a read/write lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('lets readers that share an acquisition be lost separately, and loses all of them with the lock', async () => {
+  test('lets one reader of a shared acquisition lose its hold alone, but aborts all readers if the lock is lost', async () => {
     const [mine, theirs] = twoNodes();
     const acquiring = ([500, '60s', '60s'] as const).map(async (maxHold) =>
       mine.read.acquire({ wait: '50s', ttl: '2s', maxHold }),

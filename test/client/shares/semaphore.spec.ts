@@ -108,7 +108,7 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('can be given more permits while callers wait, and fewer while they are held', async () => {
+  test('lets its limit be raised while callers wait, and lowered while permits are held', async () => {
     const [mine] = twoNodes(1);
     const locks = [await mine.acquire()];
     const waiting = [mine.acquire({ wait: '50s' }), mine.acquire({ wait: '50s', fair: true })];
@@ -144,7 +144,7 @@ describeWithRedisServer('A semaphore', () => {
   });
 });
 
-describe('The times and commands of a semaphore', () => {
+describe('A semaphore (timing and commands)', () => {
   const fixture = VirtualFixture.use();
 
   const twoNodes = (permits: number) => semaphoresOf(fixture, permits);
@@ -189,7 +189,7 @@ describe('The times and commands of a semaphore', () => {
     expect(await semaphore.inspect()).toEqual({ permits: 4, available: 4, holders: [], queued: 0 });
   });
 
-  test('keeps a lease of its own for each holder, renews them, and loses one at a time', async () => {
+  test('gives each holder its own lease, which is renewed and can be lost separately', async () => {
     const [mine, theirs] = twoNodes(2);
     const [lost, kept] = [await mine.acquire({ ttl: '2s' }), await theirs.acquire({ ttl: '2s' })];
     const gone = deferred<unknown>();

@@ -9,20 +9,23 @@ const cause = new Error('the export broke');
 const fail = async (): Promise<never> => Promise.reject(cause);
 
 describe('attempts', () => {
-  test.each(['0 * * * *', new Date(TICK)])('a run at %s that throws is retried, then given up', async (cronTime) => {
-    nodes.start({ attempts: 3, cronTime, work: fail });
-    nodes.start({ attempts: 3, cronTime, work: fail });
-    await nodes.until(499);
-    expect(nodes.runs).toHaveLength(1);
-    await nodes.until(5 * MINUTE);
-    expect(nodes.runs).toEqual([1, 2, 3].map((attempt) => [TICK, attempt]));
-    expect(nodes.tokens).toEqual([...new Set(nodes.tokens)].sort((one, other) => one - other));
-    expect(nodes.problems).toMatchObject([{ kind: 'exhausted', tick: TICK, attempt: 3, cause }]);
-    expect(await nodes.record()).not.toHaveProperty('lastSuccess');
-  });
+  test.each(['0 * * * *', new Date(TICK)])(
+    'a run at %s that throws is retried until its attempts are exhausted',
+    async (cronTime) => {
+      nodes.start({ attempts: 3, cronTime, work: fail });
+      nodes.start({ attempts: 3, cronTime, work: fail });
+      await nodes.until(499);
+      expect(nodes.runs).toHaveLength(1);
+      await nodes.until(5 * MINUTE);
+      expect(nodes.runs).toEqual([1, 2, 3].map((attempt) => [TICK, attempt]));
+      expect(nodes.tokens).toEqual([...new Set(nodes.tokens)].sort((one, other) => one - other));
+      expect(nodes.problems).toMatchObject([{ kind: 'exhausted', tick: TICK, attempt: 3, cause }]);
+      expect(await nodes.record()).not.toHaveProperty('lastSuccess');
+    },
+  );
 
   test.each([500, 600, 700, 800, 900, 1_000, 1_500, 2_000])(
-    "after an outage of %d ms, the scheduler's call runs the tick, not the node's own check",
+    "after an outage of %d ms, the tick is run by the scheduler's call, not by the node's background check",
     async (ms) => {
       const { link, locks } = nodes.start({ attempts: 2 });
       const skipped: object[] = [];
@@ -40,7 +43,7 @@ describe('attempts', () => {
     expect(nodes.problems).toMatchObject([{ kind: 'exhausted', tick: TICK, attempt: 2 }]);
   });
 
-  test('the count survives crashes, and a stale node marks nothing as done', async () => {
+  test('the attempt count survives crashes, and a stale node marks nothing as done', async () => {
     const gate = deferred();
     const all = [1, 2, 3].map(() => {
       const work = async (): Promise<void> => {
@@ -98,7 +101,7 @@ describe.each([{}, { catchUp: '1h', attempts: 2 } as const])('a task with %j', (
   // Without these options, a node that is only a moment late runs its tick, since no other would.
   const downMs = 'attempts' in options ? 200 : 5_000;
   test.each(['acquire', ...('attempts' in options ? ['keep'] : [])])(
-    'leaves its tick to others if shutdown begins while it retries %s',
+    'leaves its tick to other nodes if shutdown begins while the %s command is being retried',
     async (command) => {
       const { link, locks } = nodes.start(options);
       await nodes.until(-1);
@@ -113,7 +116,7 @@ describe.each([{}, { catchUp: '1h', attempts: 2 } as const])('a task with %j', (
     },
   );
 
-  test('runs by hand right after a tick, but never beside it', async () => {
+  test('can be run manually right after a scheduled run, but never during one', async () => {
     const gate = deferred();
     const { locks } = nodes.start({ ...options, work: async () => gate.promise.then(() => 'done') });
     await nodes.until(100);
@@ -128,7 +131,7 @@ describe.each([{}, { catchUp: '1h', attempts: 2 } as const])('a task with %j', (
     expect(await nodes.record()).toMatchObject({ runs: [{ by: expect.any(String) }, { tick: TICK }] });
   });
 
-  test('throws the error of a run by hand, and does not retry it', async () => {
+  test('throws the error of a manual run, and does not retry it', async () => {
     await expect(nodes.start({ ...options, work: fail }).locks.runTask('export')).rejects.toBe(cause);
     await nodes.until(-1);
     expect([nodes.runs, nodes.problems]).toEqual([[[undefined, 1]], []]);

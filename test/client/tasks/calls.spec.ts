@@ -20,7 +20,7 @@ describe.each(BOTH)('a task with %j', (options) => {
     expect(nodes.warnings).toEqual(Array(2).fill(expect.stringMatching(/TASK_CALL_DROPPED.*02:00:00.000Z.*runTask/)));
   });
 
-  test('does not overlap a run that gives its job a new time', async () => {
+  test('does not overlap a run that reschedules its own job', async () => {
     const gate = deferred();
     const work = async (): Promise<void> => {
       job.setTime(new CronTime('*/5 * * * *', 'UTC'));
@@ -32,7 +32,7 @@ describe.each(BOTH)('a task with %j', (options) => {
     gate.resolve();
   });
 
-  test('keeps the tick of a call that comes after its job got a new time', async () => {
+  test("keeps a call's tick if the job is rescheduled just before the call", async () => {
     for (let count = 0; count < 2; count++) {
       const guarded = nodes.client().guard('export', () => nodes.runs.push([currentTask().tick, 1]), {
         ...options,
@@ -60,7 +60,7 @@ describe.each(BOTH)('a task with %j', (options) => {
 });
 
 describe('a tick inherits no lock', () => {
-  test.each(['cron job', 'interval'])('from where its %s was started', async (kind) => {
+  test.each(['cron job', 'interval'])('from the context in which its %s was started', async (kind) => {
     const locks = nodes.client();
     const found: unknown[] = [];
     const work = async (): Promise<void> => void found.push((await locks.tryRun('account', () => undefined)).ran);
@@ -117,7 +117,7 @@ describe('guard', () => {
     expect(await page(1)).toBe(3);
   });
 
-  test("reads the zone from the job's dates, where cron 2 has no timeZone", async () => {
+  test("reads the time zone from the job's dates, since cron 2 has no timeZone", async () => {
     const current = new CronTime('0 10 * * *', 'Asia/Shanghai');
     const cronTime = {
       source: current.source,
@@ -138,8 +138,8 @@ describe('guard', () => {
   });
 });
 
-describe('nodes that differ', () => {
-  test.each(BOTH)('in their schedule for a long time log a warning, with %j', async (options) => {
+describe('nodes with different settings', () => {
+  test.each(BOTH)('log a warning if their schedules differ for a long time, with %j', async (options) => {
     nodes.start({ ...options, cronTime: '* * * * *' });
     nodes.start({ ...options, cronTime: '*/2 * * * *' });
     await nodes.until(5 * MINUTE);
@@ -148,7 +148,7 @@ describe('nodes that differ', () => {
     expect(new Set(codes())).toEqual(new Set(['TASK_SCHEDULES_DIFFER']));
   });
 
-  test('only in the zone of a schedule with the same ticks log no warning', async () => {
+  test('log no warning if only their time zones differ and the ticks are the same', async () => {
     for (const timeZone of ['UTC', 'Europe/Paris']) nodes.start({ cronTime: '*/5 * * * *', timeZone });
     await nodes.until(HOUR);
     expect(nodes.warnings).toEqual([]);
@@ -193,35 +193,38 @@ test('tasks with one schedule share its calculations, and do not block the event
   expect(calculations).toBeLessThan(2 * jobs.length);
 });
 
-test.each(BOTH)('a tick with %j has all of its 30 s if an outage delays both of its locks', async (options) => {
-  const { link } = nodes.start({ ...options, catchUp: undefined });
-  await nodes.until(-1);
-  link.isDown = true;
-  await nodes.until(20_000);
-  let acquires = 0;
-  link.before = (command) => (link.isDown = command !== 'acquire' || ++acquires > 1);
-  await nodes.until(22_000);
-  Object.assign(link, { isDown: false, before: undefined });
-  await nodes.until(MINUTE);
-  expect([nodes.runs, codes().includes('TASK_SKIPPED')]).toEqual([[[TICK, 1]], false]);
-});
+test.each(BOTH)(
+  'a tick with %j is retried for the full 30 s if an outage delays both of its locks',
+  async (options) => {
+    const { link } = nodes.start({ ...options, catchUp: undefined });
+    await nodes.until(-1);
+    link.isDown = true;
+    await nodes.until(20_000);
+    let acquires = 0;
+    link.before = (command) => (link.isDown = command !== 'acquire' || ++acquires > 1);
+    await nodes.until(22_000);
+    Object.assign(link, { isDown: false, before: undefined });
+    await nodes.until(MINUTE);
+    expect([nodes.runs, codes().includes('TASK_SKIPPED')]).toEqual([[[TICK, 1]], false]);
+  },
+);
 
 describe("the client's default minHold", () => {
   const defaults = { minHold: '90m', warnings: 'throw' } as const;
 
-  test('explains the ticks that it skips, and logs a warning', async () => {
+  test('skips ticks without reporting them as missed, and logs a warning', async () => {
     nodes.start({ defaults });
     await nodes.until(2 * HOUR + 5 * MINUTE);
     expect([nodes.runs.length, nodes.problems, codes()]).toEqual([2, [], ['MIN_HOLD_TOO_LONG']]);
   });
 
-  test("gives way to the task's own", async () => {
+  test("is overridden by the task's minHold", async () => {
     nodes.start({ defaults, minHold: 0 });
     await nodes.until(HOUR + MINUTE);
     expect([nodes.runs.length, codes()]).toEqual([2, []]);
   });
 
-  test('never makes a warning throw, and hides none about a task without a schedule', async () => {
+  test('never makes a warning throw, and does not hide the warning about a task without a schedule', async () => {
     const locks = nodes.client(undefined, { ...defaults, warnings: { MIN_HOLD_TOO_LONG: 'throw' } });
     locks.guard('poll', () => 1, { every: '1m' });
     expect([await locks.guard('seed', () => 1)(), codes()]).toEqual([1, ['MIN_HOLD_TOO_LONG', 'TASK_JOB_UNKNOWN']]);

@@ -49,7 +49,7 @@ describe('catchUp', () => {
   });
 
   test.each([{ catchUp: '5m' } as const, { attempts: 2 }])(
-    'with %j, an older tick is only reported',
+    'with %j, an older tick is reported as missed, and does not run',
     async (options) => {
       await downUntil(5 * MINUTE);
       nodes.start(options);
@@ -155,7 +155,7 @@ describe('catchUp', () => {
     expect(nodes.runs).toEqual([[TICK, 1]]);
   });
 
-  test('setTime invents no tick', async () => {
+  test("setTime does not cause a catch-up of the new schedule's past ticks", async () => {
     const { job } = nodes.start({ catchUp, cronTime: '30 * * * *' });
     await nodes.until(5 * MINUTE);
     job.setTime(new CronTime('2,8 * * * *', 'UTC'));
@@ -210,7 +210,7 @@ describe('catchUp', () => {
     ['Australia/Lord_Howe', '2026-10-03T15:30Z'],
   ])('when the clocks change in %s at %s', (timeZone, change) => {
     test.each(['15 1,2 * * *', '*/20 * * * *'])(
-      '%s runs whenever it fires at a time that it stands for',
+      '%s runs at each firing that matches the expression',
       async (cronTime) => {
         jest.setSystemTime(Date.parse(change) - 2 * HOUR - MINUTE);
         const fired: number[][] = [];
@@ -224,7 +224,7 @@ describe('catchUp', () => {
   });
 });
 
-describe('a node that fires minutes late, after a pause', () => {
+describe('a node that fires minutes late after being suspended', () => {
   const nodes = new CronNodes();
 
   /** The clock goes on while the timers stand still. */
@@ -244,14 +244,14 @@ describe('a node that fires minutes late, after a pause', () => {
   test.each([
     [{ attempts: 1 }, [], [{ kind: 'missed', tick: TICK }]],
     [{ catchUp: '1h' } as const, [[TICK, 1]], []],
-  ])('with %j, adds no run to what its own check has settled', async (options, runs, problems) => {
+  ])('with %j, skips a tick that its background check has already run or reported', async (options, runs, problems) => {
     nodes.start(options);
     await nodes.until(-20_000);
     await pauseAcrossTheTick();
     expect([nodes.runs, nodes.problems]).toMatchObject([runs, problems]);
   });
 
-  test('is distinguished from a call by hand', async () => {
+  test('is distinguished from a manual call', async () => {
     const { job } = nodes.start({ attempts: 1 });
     await nodes.until(5 * MINUTE);
     await job.fireOnTick();

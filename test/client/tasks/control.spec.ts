@@ -69,7 +69,7 @@ describe.each(BOTH)('listTasks, for a task with %j', (options) => {
   });
 });
 
-test('the last failure outlasts the list of runs, and a long error is cut', async () => {
+test('the last failure is kept after it drops off the list of runs, and a long error is truncated', async () => {
   const work = async (): Promise<unknown> => nodes.runs.length === 1 && Promise.reject(new Error('x'.repeat(1e6)));
   nodes.start({ cronTime: '* * * * *', work });
   await nodes.until(30 * MINUTE);
@@ -155,7 +155,7 @@ describe('a pause', () => {
     expect([nodes.runs, nodes.problems]).toMatchObject([[[TICK + 2 * HOUR, 1]], [{ tick: TICK, count: 1 }]]);
   });
 
-  test('stops an interval, but not a run by hand', async () => {
+  test('stops an interval, but not a manual run', async () => {
     const locks = nodes.client();
     const poll = locks.guard('poll', () => 'ran', { every: '1m' });
     expect(await locks.pauseTask('poll')).toMatchObject({ schedule: 'every 60000 ms' });
@@ -164,7 +164,7 @@ describe('a pause', () => {
 });
 
 describe('runTask', () => {
-  test('from a client without the task: one node runs that tick, and never beside another run', async () => {
+  test('from a client without the task: one node runs the given tick, and never during another run', async () => {
     const gate = deferred();
     for (let count = 0; count < 2; count++) nodes.start({ work: async () => gate.promise });
     await nodes.until(-10_000);
@@ -190,7 +190,7 @@ describe('runTask', () => {
     );
   });
 
-  test('a node whose job is stopped leaves a tick to one that follows the schedule', async () => {
+  test('a node whose job is stopped leaves the tick to a node whose job is running', async () => {
     const web = nodes.start({ work: fail });
     await web.job.stop();
     nodes.start({});
@@ -219,7 +219,7 @@ describe('runTask', () => {
     expect([nodes.runs.length, nodes.problems]).toEqual([2, []]);
   });
 
-  test('a tick that was run by hand is not caught up', async () => {
+  test('a tick that was run manually is not caught up', async () => {
     const node = nodes.start({ catchUp: '6h' });
     await nodes.until(-10_000);
     await node.stop();
@@ -258,7 +258,7 @@ describe('bad input changes nothing:', () => {
   });
 });
 
-describe('where the record cannot be kept', () => {
+describe('when the task record cannot be stored', () => {
   test('a task that starts during an outage is listed soon after it', async () => {
     const { link } = nodes.start({});
     link.isDown = true;
@@ -280,7 +280,7 @@ describe('where the record cannot be kept', () => {
     }
   });
 
-  test.each(['read', 'keep'] as const)('a store that refuses to %s them runs each tick once', async (command) => {
+  test.each(['read', 'keep'] as const)('each tick runs once if the store refuses to %s records', async (command) => {
     const retryable = command === 'keep';
     nodes.store.answers[command] = async () => Promise.reject(new LockUnavailableError('x', 'refused', { retryable }));
     for (let count = 0; count < 2; count++) nodes.start({});

@@ -40,7 +40,7 @@ describe('the cooldown of an earlier schedule', () => {
     await old.stop();
   }
 
-  test('is cut to that of a shorter interval, which then runs once per period', async () => {
+  test('is shortened to fit a shorter interval, which then runs once per period', async () => {
     await runDaily();
     const starts: number[] = [];
     interval(10 * MINUTE, starts);
@@ -64,7 +64,7 @@ describe('the cooldown of an earlier schedule', () => {
   test.each<[GuardOptions['minHold'], number[]]>([
     [undefined, [0, 5, 10]],
     ['5m', [0, 10]],
-  ])('gives way if minHold changes from a day to %s', async (minHold, minutes) => {
+  ])('is shortened if minHold changes from a day to %s', async (minHold, minutes) => {
     const old = nodes.start({ cronTime: '*/5 * * * *', minHold: '24h' });
     await nodes.until(MINUTE);
     await old.stop();
@@ -85,7 +85,7 @@ describe('the cooldown of an earlier schedule', () => {
     ]);
   });
 
-  test('stays for a direct call, a task without a schedule and runTask', async () => {
+  test('still applies to a direct call, a task without a schedule and runTask', async () => {
     await runDaily();
     const { locks, guarded } = nodes.start({ cronTime: '30 * * * *' });
     await guarded();
@@ -94,7 +94,7 @@ describe('the cooldown of an earlier schedule', () => {
     expect(await nodes.store.inspect('scheduler:export')).toMatchObject({ remainingMs: 21.6 * HOUR });
   });
 
-  test('keeps old intervals apart while a new node only notes its schedule', async () => {
+  test("still spaces out the old nodes' interval runs while a new node only records its schedule", async () => {
     const starts: number[] = [];
     interval(10 * MINUTE, starts);
     await nodes.until(MINUTE);
@@ -124,7 +124,7 @@ describe('the cooldown of an earlier schedule', () => {
   });
 });
 
-describe('a rolling deployment to a rarer schedule', () => {
+describe('a rolling deployment to a less frequent schedule', () => {
   const RARE = { cronTime: '0 12 * * *' };
 
   describe.each(['before', 'after'])('whose last old node starts %s the new one', (order) => {
@@ -138,7 +138,7 @@ describe('a rolling deployment to a rarer schedule', () => {
       ['cron to interval', () => nodes.start({ cronTime: '*/5 * * * *' }), () => interval(24 * HOUR)],
       ['interval to cron', () => interval(2 * MINUTE), () => nodes.start(RARE)],
       ['interval to interval', () => interval(2 * MINUTE), () => interval(24 * HOUR)],
-    ])('raises no alarm from %s, also after a restart', async (_, startOld, startNew) => {
+    ])('keeps the task healthy when switching from %s, even after a restart', async (_, startOld, startNew) => {
       if (order === 'after') startNew();
       await nodes.until(-30_000);
       const old = startOld();
@@ -152,7 +152,7 @@ describe('a rolling deployment to a rarer schedule', () => {
     });
   });
 
-  test('raises no alarm if an old node ends a long run and then leaves', async () => {
+  test('keeps the task healthy if an old node finishes a long run and then stops', async () => {
     const gate = deferred();
     const old = nodes.start({ cronTime: '*/5 * * * *', work: async () => gate.promise });
     await nodes.until(MINUTE);
@@ -164,7 +164,7 @@ describe('a rolling deployment to a rarer schedule', () => {
     expect(await statesUntil(10 * MINUTE)).toEqual(['ok']);
   });
 
-  test('ends without messages going back and forth, or further reads', async () => {
+  test('settles without repeated messages between nodes or further reads', async () => {
     const say = jest.spyOn(nodes.store.peers, 'say');
     const [old, { link }] = [nodes.start({ cronTime: '* * * * *' }), nodes.start(RARE)];
     await nodes.until(10 * MINUTE);
@@ -177,7 +177,7 @@ describe('a rolling deployment to a rarer schedule', () => {
   });
 
   test.each<GuardOptions>([{}, { attempts: 2 }])(
-    'ends without further reads for single dates with %j',
+    'settles without further reads for one-off dates with %j',
     async (options) => {
       const all = [1, 3].map((minutes) => nodes.start({ cronTime: new Date(TICK + minutes * MINUTE), ...options }));
       await nodes.until(10 * MINUTE);
@@ -202,7 +202,7 @@ describe('a rolling deployment to a rarer schedule', () => {
     expect(reads).toBeLessThanOrEqual(2 * 25);
   });
 
-  test('still ends in an alarm if all nodes are down', async () => {
+  test('still shows the task as overdue if all nodes are down', async () => {
     const all = [nodes.start({ cronTime: '* * * * *' }), nodes.start({ cronTime: '10 * * * *' })];
     await nodes.until(2.5 * MINUTE);
     for (const node of all) await node.stop();
@@ -245,7 +245,7 @@ describe('a job that the application deletes', () => {
     return new WeakRef(work);
   }
 
-  test('counts as stopped, and is collected once it has said so', async () => {
+  test('is reported as stopped, and is then garbage-collected', async () => {
     const work = await addAndDelete(nodes.client());
     await nodes.until(-30_000);
     await collectGarbage();
@@ -254,7 +254,7 @@ describe('a job that the application deletes', () => {
     expect(work.deref()).toBeUndefined();
   });
 
-  test.each([0, 20_000, 2 * MINUTE])('stays forgotten on all nodes if removeTask follows after %i ms', async (ms) => {
+  test.each([0, 20_000, 2 * MINUTE])('stays removed on all nodes if removeTask is called %i ms later', async (ms) => {
     const all = [nodes.start({ attempts: 2 }), nodes.start({ attempts: 2 })] as const;
     await nodes.until(MINUTE);
     for (const { job } of all) await job.stop();
@@ -264,7 +264,7 @@ describe('a job that the application deletes', () => {
     expect([await states(), await all[0].locks.listTasks(), nodes.warnings]).toEqual([[], [], []]);
   });
 
-  test('can be removed as an interval once its cooldown has ended, by any client', async () => {
+  test('can be removed by any client after its cooldown, if the job is an interval', async () => {
     const [{ locks, timer }, operator] = [interval(MINUTE), nodes.client()];
     await nodes.until(1_000);
     clearInterval(timer);

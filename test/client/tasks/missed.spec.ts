@@ -13,35 +13,35 @@ describe('a task with the default options', () => {
   test.each([
     ['before its first run', -1, TICK, 3],
     ['after a run', MINUTE, TICK + HOUR, 2],
-  ])(
-    'reports once the ticks that pass while all nodes are down %s, and starts none',
-    async (_, at, firstTick, count) => {
-      const node = nodes.start({});
-      await nodes.until(at);
+  ])('reports missed ticks once, and runs none of them, if all nodes go down %s', async (_, at, firstTick, count) => {
+    const node = nodes.start({});
+    await nodes.until(at);
+    await node.stop();
+    nodes.runs.length = 0;
+    await nodes.until(2 * HOUR + 5 * MINUTE);
+    const [{ locks }] = [nodes.start({}), nodes.start({})];
+    await nodes.until(2 * HOUR + 6 * MINUTE);
+    expect(await locks.listTasks()).toMatchObject([{ missed: { tick: TICK + 2 * HOUR, count } }]);
+    expect(nodes.problems).toMatchObject([{ kind: 'missed', firstTick, tick: TICK + 2 * HOUR, count }]);
+    await nodes.until(3 * HOUR + MINUTE);
+    expect([ran(), codes()]).toEqual([[TICK + 3 * HOUR], ['TASK_MISSED']]);
+  });
+
+  test.each(['0 * * * *', '* * * * *'])(
+    'reports a tick of %j that is missed during a brief restart',
+    async (cronTime) => {
+      const node = nodes.start({ cronTime });
+      await nodes.until(-1_000);
       await node.stop();
-      nodes.runs.length = 0;
-      await nodes.until(2 * HOUR + 5 * MINUTE);
-      const [{ locks }] = [nodes.start({}), nodes.start({})];
-      await nodes.until(2 * HOUR + 6 * MINUTE);
-      expect(await locks.listTasks()).toMatchObject([{ missed: { tick: TICK + 2 * HOUR, count } }]);
-      expect(nodes.problems).toMatchObject([{ kind: 'missed', firstTick, tick: TICK + 2 * HOUR, count }]);
-      await nodes.until(3 * HOUR + MINUTE);
-      expect([ran(), codes()]).toEqual([[TICK + 3 * HOUR], ['TASK_MISSED']]);
+      await nodes.until(2_000);
+      nodes.start({ cronTime });
+      await nodes.until(70_000);
+      expect(nodes.problems).toMatchObject([{ kind: 'missed', tick: TICK, count: 1 }]);
+      expect(ran()).not.toContain(TICK);
     },
   );
 
-  test.each(['0 * * * *', '* * * * *'])('reports a tick of %j that a restart only just misses', async (cronTime) => {
-    const node = nodes.start({ cronTime });
-    await nodes.until(-1_000);
-    await node.stop();
-    await nodes.until(2_000);
-    nodes.start({ cronTime });
-    await nodes.until(70_000);
-    expect(nodes.problems).toMatchObject([{ kind: 'missed', tick: TICK, count: 1 }]);
-    expect(ran()).not.toContain(TICK);
-  });
-
-  test('reports a miss although someone runs the task by hand first', async () => {
+  test('reports a missed tick even if someone runs the task manually first', async () => {
     const node = nodes.start({});
     await nodes.until(-1_000);
     await node.stop();
@@ -72,7 +72,7 @@ describe('a task with the default options', () => {
     expect(nodes.problems).toMatchObject([{ kind: 'abandoned', tick: TICK }]);
   });
 
-  test('reports a tick that passes behind the lease of a crashed run', async () => {
+  test('reports a tick that is blocked by the lease of a crashed run', async () => {
     const [{ link, job, locks }] = [nodes.start({ work: async () => deferred().promise }), nodes.start({})];
     await nodes.until(-5_000);
     locks.runTask('export').catch(() => undefined);
@@ -89,7 +89,7 @@ describe('a task with the default options', () => {
     { timeZone: 'Europe/Paris' },
     { attempts: 3 },
     { attempts: 3, cronTime: '30 * * * *' },
-  ])('reports a miss although the restart changes the task to %j', async (options) => {
+  ])('reports a missed tick even if the restart changes the task to %j', async (options) => {
     const node = nodes.start({});
     await nodes.until(-1_000);
     await node.stop();
@@ -100,19 +100,22 @@ describe('a task with the default options', () => {
     expect([ran(), nodes.problems]).toMatchObject([[], [{ kind: 'missed', tick: TICK }]]);
   });
 
-  test.each(['scheduler', 'hand', 'direct call'])('misses nothing during a run by the %s', async (by) => {
-    const gate = deferred();
-    const options = { cronTime: '*/5 * * * *', work: async () => gate.promise };
-    const [{ locks, guarded }] = [nodes.start(options), nodes.start(options)];
-    await nodes.until(-30_000);
-    if (by !== 'scheduler') void (by === 'hand' ? locks.runTask('export') : guarded());
-    await nodes.until(11 * MINUTE);
-    gate.resolve();
-    await nodes.until(17 * MINUTE);
-    expect([nodes.runs.length, nodes.problems]).toEqual([2, []]);
-  });
+  test.each(['scheduler', 'hand', 'direct call'])(
+    'reports no missed tick during a long run (started by: %s)',
+    async (by) => {
+      const gate = deferred();
+      const options = { cronTime: '*/5 * * * *', work: async () => gate.promise };
+      const [{ locks, guarded }] = [nodes.start(options), nodes.start(options)];
+      await nodes.until(-30_000);
+      if (by !== 'scheduler') void (by === 'hand' ? locks.runTask('export') : guarded());
+      await nodes.until(11 * MINUTE);
+      gate.resolve();
+      await nodes.until(17 * MINUTE);
+      expect([nodes.runs.length, nodes.problems]).toEqual([2, []]);
+    },
+  );
 
-  test('misses nothing during a pause or a long cooldown', async () => {
+  test('reports no missed tick during a pause or a long cooldown', async () => {
     const { locks } = nodes.start({ cronTime: '*/5 * * * *', minHold: '12m' });
     await nodes.until(16 * MINUTE);
     await locks.pauseTask('export', { until: '22m' });
@@ -121,7 +124,7 @@ describe('a task with the default options', () => {
   });
 
   test.each(['starts it again', 'is replaced'])(
-    'misses nothing while a node that then %s has stopped its job',
+    'reports no missed tick if a node stops its job and later %s',
     async (what) => {
       const node = nodes.start({ cronTime: '*/5 * * * *' });
       await nodes.until(MINUTE);
@@ -134,7 +137,7 @@ describe('a task with the default options', () => {
     },
   );
 
-  test('owes no ticks of a new schedule from before it was deployed', async () => {
+  test("neither runs nor reports a new schedule's ticks from before its deployment", async () => {
     const node = nodes.start({ cronTime: '0 2 * * *' });
     await nodes.until(30 * MINUTE);
     await node.stop();
@@ -143,8 +146,8 @@ describe('a task with the default options', () => {
     expect([ran(), nodes.problems]).toEqual([[TICK, TICK + 35 * MINUTE], []]);
   });
 
-  describe.each(['begin', 'close'])('runs the tick that it has claimed, if a shutdown with %s', (how) => {
-    test.each([1, 2, 3, 4, 5])('comes at its command %i', async (nth) => {
+  describe.each(['begin', 'close'])('runs the tick that it has claimed, if a shutdown through %s()', (how) => {
+    test.each([1, 2, 3, 4, 5])("starts at the tick's command %i", async (nth) => {
       const { link, locks } = nodes.start({});
       await nodes.until(-1);
       let commands = 0;
@@ -190,7 +193,7 @@ describe('retryDelay', () => {
     expect([starts(), nodes.problems]).toMatchObject([[0, 2, 6], [{ kind: 'exhausted', attempt: 3 }]]);
   });
 
-  test('of more than an hour is not taken for a wrong clock', async () => {
+  test('of more than an hour is not mistaken for a clock error', async () => {
     nodes.start({ cronTime: '0 2 * * *', attempts: 2, retryDelay: '2h', work: broken });
     await nodes.until(MINUTE);
     expect([starts(), nodes.problems]).toEqual([[0], []]);

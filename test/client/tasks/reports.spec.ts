@@ -20,7 +20,7 @@ describe('a call that arrives after its tick was reported as missed', () => {
     return { locks, guarded, missed };
   }
 
-  test('runs on one node, and ends the alarm', async () => {
+  test('runs on one node, and makes the task healthy again', async () => {
     const [one, other] = [queued(), queued()];
     await nodes.until(5 * MINUTE);
     expect([[...one.missed, ...other.missed], await one.guarded()]).toEqual([[TICK], TICK]);
@@ -29,7 +29,7 @@ describe('a call that arrives after its tick was reported as missed', () => {
     expect(await one.locks.listTasks()).toMatchObject([{ health: { state: 'ok' } }]);
   });
 
-  test('runs even if the report still has the lock', async () => {
+  test('runs even if the lock is still held for the report', async () => {
     const { locks, guarded } = queued();
     let call: unknown;
     locks.events.on('missed', () => void (call = guarded()));
@@ -39,7 +39,7 @@ describe('a call that arrives after its tick was reported as missed', () => {
     expect(await call).toBe(TICK);
   });
 
-  test('is skipped if someone has run the tick by hand', async () => {
+  test('is skipped if someone has run the tick manually', async () => {
     const { locks, guarded } = queued();
     await nodes.until(5 * MINUTE);
     await locks.runTask('export', { tick: TICK });
@@ -48,7 +48,7 @@ describe('a call that arrives after its tick was reported as missed', () => {
 });
 
 test.each(['a direct call', 'runTask'])(
-  '%s does not take a starting run with a short ttl for a report',
+  '%s does not mistake a starting run with a short ttl for a missed-tick report',
   async (how) => {
     const all = [nodes.start({ ttl: '3s' }), nodes.start({ ttl: '3s' })];
     await nodes.until(5 * MINUTE);
@@ -70,7 +70,7 @@ describe('runTask in a listener', () => {
     ['with no waiters allowed', { maxWaiters: 0 }, HOUR - 10_000, [TICK + HOUR, TICK]],
     ['by the next run', {}, HOUR - 10_000, [TICK + HOUR, TICK]],
     ['by a catch-up', { catchUp: '10m' }, HOUR + MINUTE, [TICK + HOUR, TICK]],
-  ])('redoes a tick that is reported as missed %s', async (_, options, restartAt, ticks) => {
+  ])('reruns a tick that is reported as missed %s', async (_, options, restartAt, ticks) => {
     const first = nodes.start(options);
     await nodes.until(-1_000);
     await first.stop();
@@ -86,7 +86,7 @@ describe('runTask in a listener', () => {
     expect([ran(), results]).toEqual([ticks, [{ ran: true }]]);
   });
 
-  test.each([1, 2, 3])('does an abandoned tick once with %i attempts', async (attempts) => {
+  test.each([1, 2, 3])('completes an abandoned tick exactly once with %i attempts', async (attempts) => {
     const dying = nodes.start({ attempts, work: async () => deferred().promise });
     await nodes.until(1_000);
     dying.link.isDown = true;
@@ -102,7 +102,7 @@ describe('runTask in a listener', () => {
   });
 
   test.each(['running', 'stopped'])(
-    'redoes a tick once if each run is abandoned and the job is %s, unlike an operator',
+    'reruns a tick only once if every run is abandoned and the job is %s, but an operator can rerun it again',
     async (state) => {
       const { locks, job } = nodes.start({ catchUp: '1h', maxHold: '3s', work: async () => sleep(4_000) });
       const redo = async (tick: number): Promise<unknown> => locks.runTask('export', { tick }).catch(() => 'lost');
@@ -122,7 +122,7 @@ describe('runTask in a listener', () => {
     },
   );
 
-  test("redoes an operator's abandoned run, and more ticks than the record lists, once each", async () => {
+  test("reruns an operator's abandoned run, and reruns each tick only once even if the record cannot list them all", async () => {
     const { locks } = nodes.start({ catchUp: '1h', maxHold: 500, work: async () => sleep(600) });
     const ticks = Array.from({ length: 25 }, (_, index) => TICK - (index + 1) * HOUR);
     const redo = (tick: number): void => void locks.runTask('export', { tick }).catch(() => undefined);
@@ -133,7 +133,7 @@ describe('runTask in a listener', () => {
     expect(ran()).toEqual([TICK - HOUR, ...ticks]);
   });
 
-  test('does not wait for a run that the listener has started by a call', async () => {
+  test('does not wait for a run that the listener started by calling the task directly', async () => {
     const first = nodes.start({});
     await nodes.until(-1_000);
     await first.stop();
@@ -147,7 +147,7 @@ describe('runTask in a listener', () => {
     expect(result).toEqual({ ran: false, reason: 'busy' });
   });
 
-  test('redoes an exhausted tick, and its work does not wait for itself', async () => {
+  test('reruns an exhausted tick, and a nested runTask returns busy instead of waiting', async () => {
     const { locks } = nodes.start({
       attempts: 1,
       work: async (): Promise<unknown> => (nodes.runs.length === 1 ? broken() : locks.runTask('export')),
@@ -167,7 +167,7 @@ describe('a failed attempt', () => {
   test.each<[GuardOptions, string]>([
     [{ retryDelay: '2m' }, '02:02'],
     [{ minHold: '3m' }, '02:03'],
-  ])('is logged once, with the time of the next for %j', async (options, at) => {
+  ])('is logged once, with the time of the next attempt, for %j', async (options, at) => {
     nodes.start({ attempts: 2, work: broken, ...options });
     await nodes.until(5 * MINUTE);
     expect(failures()).toEqual([line(1, `the next is due at 2026-01-05T${at}:00.000Z`), line(2, 'no retry follows')]);
@@ -176,7 +176,7 @@ describe('a failed attempt', () => {
   test.each([
     [2, { retry: { tick: TICK, attempt: 2 }, health: { state: 'overdue', tickToRerun: undefined } }],
     [1, { retry: undefined, health: { state: 'failed', tickToRerun: TICK } }],
-  ])('whose node has died is to be rerun only if no retry follows: %i attempts', async (attempts, status) => {
+  ])('whose node has died is listed as tickToRerun only if no retry follows: %i attempts', async (attempts, status) => {
     const { link, job } = nodes.start({ attempts, work: async () => deferred().promise });
     await nodes.until(1_000);
     link.isDown = true;

@@ -44,7 +44,7 @@ describeWithRedisServer('A task is retried by another node, listed and paused', 
     expect((await redis.ttl(name)) / 86_400).toBeCloseTo(35, 1);
   });
 
-  test('but only within its database, of which 0 keeps the channel of earlier releases', async () => {
+  test('only within its own database, and database 0 keeps the channel name of earlier versions', async () => {
     const { url } = await fixture.ownRedis();
     const redis = newRedis(url);
     fixture.closeLater(() => redis.disconnect());

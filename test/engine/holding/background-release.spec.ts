@@ -57,7 +57,7 @@ describeWithRedisServer("release: 'background'", () => {
     ).toBe(0);
   });
 
-  test("keeps the next call's signal and deadline while the release has no reply", async () => {
+  test("honours the next call's signal and deadline while the release awaits its reply", async () => {
     const { client, proxy } = await fixture.clientBehindProxy({ ...background, commandTimeout: '20s' });
     const released = recordEvents(client, 'released');
     await client.run('order', () => proxy.hold('commands'));
@@ -88,7 +88,7 @@ describeWithRedisServer("release: 'background'", () => {
     await fixture.expectNothingLeft();
   });
 
-  test('reports a loss that only the release reveals as an event', async () => {
+  test('emits an event for a loss that only the release detects', async () => {
     const client = fixture.client(background);
     const lost = recordEvents(client, 'lost');
     expect(await client.run('order', async () => fixture.redis.del(fixture.redisKey('order')))).toBe(1);

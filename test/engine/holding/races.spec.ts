@@ -118,7 +118,7 @@ describe('Races between callers', () => {
     await waiting;
   });
 
-  test("case 16: a nested call with another ttl restarts the outer lock's fixed lease with the outer length", async () => {
+  test("case 16: a nested call with another ttl restarts the outer lock's fixed lease with the outer ttl", async () => {
     const locks = open();
     const lock = await locks.acquire('a', { renew: false, ttl: '2s' });
     await lock.run(async () => locks.run('a', () => expect(lock.remaining).toBeLessThanOrEqual(2_000), { ttl: '1h' }));

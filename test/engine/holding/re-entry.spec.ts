@@ -182,7 +182,7 @@ describeWithRedisServer('Re-entry', () => {
   });
 });
 
-describe('Re-entry in every way', () => {
+describe('Re-entry across the locking APIs', () => {
   const fixture = VirtualFixture.use();
 
   /** Every way to take the lock for a piece of work. */

@@ -32,7 +32,7 @@ describeWithRedisServer('A watchdog with a thread', () => {
   });
 });
 
-test('A lease has no time left once the thread has found its lock gone', () => {
+test('A lease has no time left once the watchdog thread finds that the lock is gone', () => {
   const standby = { isGone: false, until: undefined, set: () => {}, end: () => {} };
   const lease = Object.assign(new Lease('order', 'web#1', 1, now(), 3_600_000, now()), { standbyLease: standby });
   expect(lease.remainingMs).toBeGreaterThan(0);

@@ -68,20 +68,23 @@ describe.each<Backend>(['redis', 'memory'])('On %s,', (backend) => {
       },
     );
 
-    test.each<LockOptions>([{}, { fair: true }])('behind a writer leaves maxWaiters readers, with %j', async (more) => {
-      const client = fixture.client();
-      const writer = await fixture.client().acquire('doc', { mode: 'write' });
-      const options = { mode: 'read', maxWaiters: 2, ...more } as const;
-      const readers = burst(client, 8, 'doc', options);
-      await fixture.sleep(10);
-      const { result, ms } = await timed(async () => rejection(client.acquire('doc', options)));
-      expect([(result as Error).message, ms]).toEqual([expect.stringContaining('2 callers in this process'), 0]);
-      await writer.release();
-      expect(await readers).toMatchObject({ ran: 2, most: 2 });
-      await fixture.expectNothingLeft();
-    });
+    test.each<LockOptions>([{}, { fair: true }])(
+      'behind a writer is limited to maxWaiters waiting readers, with %j',
+      async (more) => {
+        const client = fixture.client();
+        const writer = await fixture.client().acquire('doc', { mode: 'write' });
+        const options = { mode: 'read', maxWaiters: 2, ...more } as const;
+        const readers = burst(client, 8, 'doc', options);
+        await fixture.sleep(10);
+        const { result, ms } = await timed(async () => rejection(client.acquire('doc', options)));
+        expect([(result as Error).message, ms]).toEqual([expect.stringContaining('2 callers in this process'), 0]);
+        await writer.release();
+        expect(await readers).toMatchObject({ ran: 2, most: 2 });
+        await fixture.expectNothingLeft();
+      },
+    );
 
-    test('on a plain lock is shed at once', async () => {
+    test('on a plain lock is rejected at once beyond maxWaiters', async () => {
       const client = fixture.client();
       const admitted = burst(client, 2, 'order', { maxWaiters: 2 });
       const refused = await timed(async () => burst(client, 6, 'order', { maxWaiters: 2 }));
@@ -96,7 +99,7 @@ describe.each<Backend>(['redis', 'memory'])('On %s,', (backend) => {
       [{ mode: 'write' }, { mode: 'write' }, 1],
       [{ permits: 9 }, { permits: 9 }, 1],
       [{}, {}, 1],
-    ])('in %j that ask for %j overlap %d at a time', async (outer, inner, most) => {
+    ])('inside a lock with %j that request %j run %d at a time', async (outer, inner, most) => {
       const client = fixture.client();
       expect(await client.run('doc', async () => burst(client, 5, 'doc', inner), outer)).toMatchObject({
         ran: 5,
@@ -105,14 +108,14 @@ describe.each<Backend>(['redis', 'memory'])('On %s,', (backend) => {
       await fixture.expectNothingLeft();
     });
 
-    test('overlap once their writer has become a reader', async () => {
+    test('overlap once the outer write lock is downgraded', async () => {
       const client = fixture.client();
       await using lock = await client.acquire('doc', { mode: 'write' });
       await lock.downgrade();
       expect(await lock.run(async () => burst(client, 5, 'doc', { mode: 'read' }))).toMatchObject({ most: 5 });
     });
 
-    test('in a read lock leave the longest of their minHolds', async () => {
+    test('in a read lock keep the key locked for their longest minHold', async () => {
       const [client, writer] = [fixture.client(), fixture.client()];
       const read = async (minHold: number) => client.run('doc', () => undefined, { mode: 'read', minHold });
       await client.run('doc', async () => Promise.all([read(3_000), read(500)]), { mode: 'read' });
@@ -129,7 +132,7 @@ describe.each<Backend>(['redis', 'memory'])('On %s,', (backend) => {
     });
   });
 
-  test("a shared run that fails with another lock's loss fails for a caller with onLost: 'warn' too", async () => {
+  test("a coalesced run that throws because another lock was lost rejects even callers with onLost: 'warn'", async () => {
     const client = fixture.client();
     const work = async () => client.run('inner', async () => fixture.sleep(50), { ttl: 20, renew: false });
     const calls = [1, 2].map(async () => codeOf(client.run('order', work, { coalesce: 'running', onLost: 'warn' })));
@@ -217,7 +220,7 @@ describe('While Redis does not reply,', () => {
     expect(await Promise.all(replays)).toEqual(['first', 'first', 'first']);
   });
 
-  test("a slow first look counts towards an idempotent call's wait", async () => {
+  test("a slow first read counts towards an idempotent call's wait", async () => {
     await fixture.client().acquire('busy');
     const { client, restore } = await cutOffClient();
     void fixture.sleep(700).then(restore);
@@ -225,15 +228,18 @@ describe('While Redis does not reply,', () => {
     expect([result, Math.round(ms / 10)]).toEqual(['LOCK_TIMEOUT', 100]);
   });
 
-  test.each([false, true])('a burst for permits is shed when an attempt fails, with fair: %s', async (fair) => {
-    const { client } = await cutOffClient();
-    const acquire = async () => codeOf(client.acquire('pool', { permits: 5, maxWaiters: 2, wait: '4s', fair }));
-    const calls = await Promise.all(Array.from({ length: 20 }, async () => timed(acquire)));
-    expect(new Set(calls.map(({ result }) => result))).toEqual(new Set(['LOCK_UNAVAILABLE']));
-    expect(calls.map(({ ms }) => Math.round(ms / 1_000)).sort((a, b) => a - b)).toEqual([...Array(18).fill(1), 4, 4]);
-  });
+  test.each([false, true])(
+    'semaphore callers beyond maxWaiters are rejected when an attempt fails, with fair: %s',
+    async (fair) => {
+      const { client } = await cutOffClient();
+      const acquire = async () => codeOf(client.acquire('pool', { permits: 5, maxWaiters: 2, wait: '4s', fair }));
+      const calls = await Promise.all(Array.from({ length: 20 }, async () => timed(acquire)));
+      expect(new Set(calls.map(({ result }) => result))).toEqual(new Set(['LOCK_UNAVAILABLE']));
+      expect(calls.map(({ ms }) => Math.round(ms / 1_000)).sort((a, b) => a - b)).toEqual([...Array(18).fill(1), 4, 4]);
+    },
+  );
 
-  test('a dropped connection sheds neither permits nor replays', async () => {
+  test('a dropped connection rejects neither semaphore callers nor idempotent replays', async () => {
     const client = fixture.client();
     await client.idempotent('paid', () => 'first');
     const permit = async () => codeOf(client.acquire('pool', { permits: 10, maxWaiters: 2 }));
@@ -258,7 +264,7 @@ describe('While Redis does not reply,', () => {
     expect(fixture.now).toBeLessThan(3_100);
   });
 
-  test('maxWaiters still sheds callers that want permits', async () => {
+  test('maxWaiters still rejects excess semaphore callers', async () => {
     const { client } = await cutOffClient();
     const options = { permits: 5, maxWaiters: 2 };
     const waiting = [1, 2].map(async () => codeOf(client.acquire('pool', options)));
@@ -286,7 +292,7 @@ describe('While Redis does not reply,', () => {
 describe('Over a slow link,', () => {
   const fixture = VirtualFixture.use();
 
-  test('the time for local hand-overs begins once the grant is confirmed', async () => {
+  test('the time window for local hand-overs starts once the grant is confirmed', async () => {
     const [client, holder] = [fixture.client(), fixture.client()];
     const lock = await holder.acquire('order');
     const callers = [1, 2, 3].map(async () => client.run('order', () => undefined));
@@ -296,7 +302,7 @@ describe('Over a slow link,', () => {
     expect(client.stats().templates).toMatchObject([{ handOvers: 2 }]);
   });
 
-  test('callers that arrive while a permit is being confirmed are shed within a round trip or two', async () => {
+  test('excess callers that arrive while a permit is being confirmed are rejected within a round trip or two', async () => {
     const [client, holder] = [fixture.client(), fixture.client()];
     const options = { permits: 2, maxWaiters: 2 };
     const [first] = await Promise.all([holder.acquire('pool', options), holder.acquire('pool', options)]);

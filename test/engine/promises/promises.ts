@@ -91,7 +91,7 @@ export function testPromises(backend: Backend): void {
     });
 
     if (backend !== 'memory') {
-      test('a holder that is gone blocks the key for its ttl, and is told before that', async () => {
+      test('a disconnected holder blocks the key for its ttl, and its signal aborts before the key is free', async () => {
         const scene = new Scene(fixture, way);
         const run = scene.run({ ttl: '5s' }, async (lock) => {
           fixture.cutOff(scene.client);
@@ -103,7 +103,7 @@ export function testPromises(backend: Backend): void {
       });
     }
 
-    test.each([500, 5_000])('a fixed lease of %d ms ends then', async (ttl) => {
+    test.each([500, 5_000])('a fixed lease expires after its ttl of %d ms', async (ttl) => {
       const scene = new Scene(fixture, way);
       const run = scene.run({ ttl, renew: false }, async (lock) => {
         await aborted(lock);
@@ -126,7 +126,7 @@ export function testPromises(backend: Backend): void {
       await expectRivalAt(scene, certain(leaseMs) - SLACK_MS, leaseMs);
     });
 
-    test('maxHold ends it', async () => {
+    test('the lock is lost at maxHold', async () => {
       const scene = new Scene(fixture, way);
       const run = scene.run({ ttl: '900ms', maxHold: '2s' }, aborted);
       expect(await rejection(run)).toMatchObject({ code: 'LOCK_LOST', reason: 'maxHold' });
@@ -154,7 +154,7 @@ export function testPromises(backend: Backend): void {
       await fixture.expectNothingLeft();
     });
 
-    test('its token grows, and events and metrics tell its story', async () => {
+    test('the token grows, and events and metrics record the acquisition and the release', async () => {
       const scene = new Scene(fixture, way);
       const [acquired, released] = [recordEvents(scene.client, 'acquired'), recordEvents(scene.client, 'released')];
       const token = (await scene.run({}, async (lock) => lock.fencingTokens.get(KEY))) as number;

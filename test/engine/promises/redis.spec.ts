@@ -1,6 +1,6 @@
 import { describe } from '@jest/globals';
 import { testPromises } from './promises.js';
 
-describe('On redis, the promises of a lock', () => {
+describe('On redis, the guarantees of a lock', () => {
   testPromises('redis');
 });

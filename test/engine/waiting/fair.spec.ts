@@ -135,7 +135,7 @@ describe.each([
     expect(await nextHolder(first)).toBe('the fair caller'),
   );
 
-  test('overtakes the callers of a process that is cut off until its grant expires', async () => {
+  test('overtakes the callers of a disconnected process once its grant expires', async () => {
     expect(await nextHolder({}, Infinity)).toBe('the single attempt, after 3 s');
   });
 });
@@ -160,7 +160,7 @@ describe('A frozen node with many fair waiters', () => {
   const fixture = VirtualFixture.use();
 
   test.each<LockOptions>([{}, { mode: 'write' }, { permits: 2, take: 2 }])(
-    'delays the others once: %j',
+    'delays other waiters by only one grant timeout: %j',
     async (kind) => {
       const options: LockOptions = { ...kind, fair: true, wait: '2m' };
       const [client, frozen] = [fixture.client(), fixture.client()];

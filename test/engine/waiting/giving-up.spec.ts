@@ -11,7 +11,7 @@ describeWithRedisServer('Queue: waiters that leave', () => {
   const fixture = LockFixture.use();
 
   test.each(['one member for all', 'fair'] as const)(
-    'give up the place in Redis with the last of a hundred callers (%s)',
+    'keep a place in Redis until the last of a hundred callers has left (%s)',
     async (kind) => {
       const [holder, client] = [fixture.client(), fixture.client()];
       const first = await holder.acquire('order', { ttl: '1m' });

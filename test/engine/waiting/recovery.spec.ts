@@ -55,7 +55,7 @@ describe.each(TYPES)('Calls for %s that keep arriving', (_, backend, call) => {
     await fixture.expectNothingLeft();
   }
 
-  test('are served through an overload of their key, and all succeed after it', async () => {
+  test('are still served while their key is overloaded, and all succeed afterwards', async () => {
     const traffic = await start();
     // Until the first callers reach their deadline, the lock serves all that it can.
     const { served: capacity } = await traffic.offer(HIGH_RATE, 3_000);
@@ -106,7 +106,7 @@ describe.each(TYPES)('Calls for %s that keep arriving', (_, backend, call) => {
   });
 });
 
-describe('A Redis with little to spare', () => {
+describe('A Redis with little spare capacity', () => {
   const fixture = VirtualFixture.use();
 
   test.each<[string, (locks: LockClient, key: string) => Promise<unknown>]>([
@@ -136,7 +136,7 @@ describe('A Redis with little to spare', () => {
     expect(await overload.errors).not.toEqual([]);
   });
 
-  test('gets an unanswered renewal again only after a quarter of the lease', async () => {
+  test('receives the retry of an unanswered renewal only after a quarter of the lease', async () => {
     const locks = fixture.client();
     const lock = await locks.acquire('order', { ttl: '3s' });
     const log = await fixture.commandLog();
@@ -176,7 +176,7 @@ describe('Redlock with one slow server', () => {
   });
 });
 
-describe('Redlock with one server behind the others', () => {
+describe('Redlock with one lagging server', () => {
   const fixture = VirtualFixture.use('redlock');
 
   test('reports no refusal, since every command is sent', async () => {

@@ -111,7 +111,7 @@ describe.each<[string | string[], LockOptions]>([
     await fixture.expectNothingLeft();
   });
 
-  test('waits 250 ms more at most', async () => {
+  test('waits at most 250 ms past its deadline', async () => {
     const { client, call } = await grantLate();
     const deliver = fixture.holdReplies(client);
     const { result, ms } = await call;

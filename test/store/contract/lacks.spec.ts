@@ -80,7 +80,7 @@ describe('A capability that a store lacks', () => {
     },
   );
 
-  test('must make a store without a queue refuse fair callers', async () => {
+  test("must be declared with unsupported: ['fair'] if it is the queue", async () => {
     const [first] = checksOf(ClaimsToBeFair, ['queue']);
     await expect(withFakeTimers(async () => first?.run())).rejects.toThrow(
       "no fair order: give it `unsupported: ['fair']`",

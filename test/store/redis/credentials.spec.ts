@@ -53,7 +53,7 @@ describeWithRedisServer('Credentials', () => {
   });
 
   test.each(['ioredis 5', 'ioredis 6', 'a getter', 'a hidden getter', 'a class'])(
-    'follow the password of %s',
+    'pick up a changed password from %s',
     async (kind) => {
       await rotatePassword([fixture.server], 'first');
       const given = { ...at(), username: 'app', password: 'first', lazyConnect: true };
@@ -82,7 +82,7 @@ describeWithRedisServer('Credentials', () => {
   test.each<[string, () => Promise<never>]>([
     ['fails', async () => Promise.reject(new Error('down'))],
     ['hangs', async () => deferred<never>().promise],
-  ])('that have not expired serve a new connection while the function %s', async (_, later) => {
+  ])('that have not expired are reused for a new connection while the credentials function %s', async (_, later) => {
     await rotatePassword([fixture.server], 'first');
     let current = async (): Promise<RedisCredentials> => ({ password: 'first' });
     const client = fixture.client({ connection: { ...at(), username: 'app' }, credentials: async () => current() });
@@ -140,17 +140,20 @@ describeWithRedisServer('Credentials', () => {
     ['must return { password }', () => 'hunter2'],
     ['milliseconds since 1970', () => ({ password: 'hunter2', expiresAt: Date.now() / 1_000 })],
     ['WRONGPASS', () => ({ username: 'app', password: 'hunter2' })],
-  ])('that cannot be fetched give callers "%s" and no secret, until the function works', async (reason, wrong) => {
-    await rotatePassword([fixture.server], 'first');
-    let current = wrong;
-    const client = fixture.client({ commandTimeout: 300, credentials: () => current() as never });
-    await waitFor(() => fixture.warnings.join().includes(reason));
-    const said = inspect([await rejection(client.inspect('order')), await client.health()], { depth: 9 });
-    expect(said).toContain(reason);
-    expect(said + fixture.warnings.join()).not.toContain('hunter2');
-    current = () => ({ username: 'app', password: 'first' });
-    await connected(client);
-  });
+  ])(
+    'that cannot be fetched fail calls with "%s", without revealing a secret, until the function recovers',
+    async (reason, wrong) => {
+      await rotatePassword([fixture.server], 'first');
+      let current = wrong;
+      const client = fixture.client({ commandTimeout: 300, credentials: () => current() as never });
+      await waitFor(() => fixture.warnings.join().includes(reason));
+      const said = inspect([await rejection(client.inspect('order')), await client.health()], { depth: 9 });
+      expect(said).toContain(reason);
+      expect(said + fixture.warnings.join()).not.toContain('hunter2');
+      current = () => ({ username: 'app', password: 'first' });
+      await connected(client);
+    },
+  );
 
   test.each(['a server', 'a Cluster', 'a server without AUTH'])(
     'with a fixed password that %s refuses appear in no error',

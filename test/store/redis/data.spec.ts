@@ -112,7 +112,7 @@ describeWithRedisServer('The Redis store', () => {
       expect(await fixture.redis.hlen(fixture.redisKey('k'))).toBe(1);
     });
 
-    test('do not keep a lock that is released while the counter is ahead of the clock', async () => {
+    test('do not keep a released lock in Redis while the counter is ahead of the clock', async () => {
       await fixture.redis.set(fixture.fence, String((Date.now() + 24 * 60 * MINUTE) * 1000));
       expect(await fixture.release(await fixture.acquire())).toBe('released');
       expect(await fixture.redisKeys()).toEqual([fixture.fence]);

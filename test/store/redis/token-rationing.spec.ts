@@ -31,14 +31,14 @@ describeWithRedisServer('Tokens while the counter is ahead of the clock', () => 
     return Promise.all(Array.from({ length: count }, async () => locks.run('k', (lock) => lock.fencingToken, options)));
   }
 
-  test.each(KINDS)('%s take two numbers each, so that the clock catches up', async (_, share) => {
+  test.each(KINDS)('%s advance the counter by only two each, so that the clock catches up', async (_, share) => {
     const ahead = await putAhead();
     const tokens = [];
     for (const n of [1, 2, 3]) tokens.push(await acquire(`k${n}`, `m#0${n}`, { share }));
     expect([...tokens, await counter()].map((each) => each - ahead)).toEqual([1, 3, 5, 5]);
   });
 
-  test.each(KINDS)('grants of %s take two numbers each too', async (_, share) => {
+  test.each(KINDS)('grants of %s also advance the counter by two each', async (_, share) => {
     const whole = share && { permits: share.limit, limit: share.limit };
     const token = await acquire('k', 'm#01', { share: whole });
     await acquire('k', 'n#01', { share, queue: { unseen: true } });
@@ -47,7 +47,7 @@ describeWithRedisServer('Tokens while the counter is ahead of the clock', () => 
     expect([await acquire('k', 'n#01', { share }), await counter()]).toEqual([ahead + 1, ahead + 1]);
   });
 
-  test('a member of an earlier release gets its reserved numbers, also from a batch that rations', async () => {
+  test('a member from an earlier library version gets its reserved tokens, even in a batch that rations tokens', async () => {
     const { store } = fixture;
     const token = await acquire('k', 'm#01');
     await acquire('k', 'old#1', { queue: { unseen: true } });
@@ -64,7 +64,7 @@ describeWithRedisServer('Tokens while the counter is ahead of the clock', () => 
   test.each([
     ['a plain lock', {}],
     ['a write lock', { mode: 'write' }],
-  ] as const)('%s is not handed over without reserved numbers', async (_, options) => {
+  ] as const)('%s is not handed over without reserved tokens', async (_, options) => {
     await putAhead();
     const locks = fixture.client();
     const tokens = await tokensOf(locks, 5, options);
@@ -92,7 +92,7 @@ describeWithRedisServer('Tokens while the counter is ahead of the clock', () => 
     expect([first % 2, second - first, (await counter()) - second]).toEqual([0, RESERVED_TOKENS + 2, RESERVED_TOKENS]);
   });
 
-  test('one release that lets in a thousand readers leaves the counter at the clock', async () => {
+  test('one release that admits a thousand readers keeps the counter close to the clock', async () => {
     const token = await acquire('k', 'm#01', { share: WRITER });
     const readers = Array.from({ length: 1_000 }, (_, n) => `n#0${n + 1}`);
     await Promise.all(readers.map(async (member) => acquire('k', member, { share: READER, queue: { unseen: true } })));

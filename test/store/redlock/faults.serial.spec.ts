@@ -101,7 +101,7 @@ describeWithRedisServer('Redlock with failing servers', () => {
     }
   });
 
-  test('case 45: frees servers that receive the acquire after "nodeTimeout", through the undo that follows it', async () => {
+  test('case 45: undoes the acquire on servers that receive it after "nodeTimeout"', async () => {
     const proxies = await Promise.all(servers.servers.map(async ({ port }) => Network.to(port)));
     try {
       const store = await servers.store({ nodes: proxies.map(({ url }) => url) });

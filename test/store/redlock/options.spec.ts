@@ -34,7 +34,7 @@ describe('The option "nodes"', () => {
     expect(refusal({ nodes }).message).toContain(what);
   });
 
-  test('is the key of the error if it is no list', () => {
+  test("is named as the error's key if its value is not a list", () => {
     expect(refusal({ nodes: url(1) })).toMatchObject({ key: 'nodes' });
   });
 

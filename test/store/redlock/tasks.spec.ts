@@ -29,7 +29,7 @@ describeWithRedisServer('Scheduled tasks on Redlock', () => {
     expect([await guarded.call(job), await guarded.call(job)]).toEqual(['ran', undefined]);
   });
 
-  test('cut the cooldown of an earlier schedule', async () => {
+  test('shorten the cooldown of an earlier schedule', async () => {
     expect(await changeSchedules(async () => servers.connectedClient())).toEqual(COOLDOWN_WAS_CUT);
   });
 

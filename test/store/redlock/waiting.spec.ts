@@ -95,10 +95,10 @@ describeWithRedisServer('A Redlock waiter', () => {
   });
 });
 
-describe('The time of a Redlock waiter', () => {
+describe('A Redlock waiter (timing)', () => {
   const fixture = VirtualFixture.use('redlock');
 
-  test('ends a few round trips after the release', async () => {
+  test('acquires the lock a few round trips after the release', async () => {
     const [a, b] = [fixture.client(SLOW), fixture.client(SLOW)];
     for (let round = 0; round < 5; round++) {
       const lock = await a.acquire('k');

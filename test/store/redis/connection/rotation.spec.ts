@@ -11,7 +11,7 @@ import { waitFor } from '../../../support/wait-for.js';
 
 const LOCK_PROCESS = new URL('../../../support/lock-process.mjs', import.meta.url);
 
-describeWithRedisServer('A held lock and its queue survive a rotation', () => {
+describeWithRedisServer('A held lock and its queue survive a password rotation', () => {
   const fixture = LockFixture.use();
   let password = '';
 

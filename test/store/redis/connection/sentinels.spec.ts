@@ -111,7 +111,7 @@ describeWithRedisServer('Sentinels that do not reply', () => {
       expect(onConsole).not.toHaveBeenCalled();
     });
 
-    test('is down, reconnecting keeps none of its clients', async () => {
+    test('is down, reconnecting leaks no Sentinel clients', async () => {
       const sentinels = [...group.connection.sentinels, { host: '127.0.0.1', port: NOBODY }];
       const redis = openRedis({ ...group.connection, sentinels }, 10_000);
       fixture.closeLater(() => redis.disconnect());
@@ -140,7 +140,7 @@ describeWithRedisServer('Sentinels that do not reply', () => {
   });
 });
 
-describeWithRedisServer('A Sentinel that names a replica', () => {
+describeWithRedisServer('A Sentinel that reports a replica as the master', () => {
   const fixture = LockFixture.use();
 
   test('is logged once, and so is the recovery', async () => {

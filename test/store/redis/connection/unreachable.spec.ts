@@ -143,7 +143,7 @@ describeWithRedisServer('When Redis is unreachable, the client', () => {
     expect(fixture.warnings).toEqual([]);
   });
 
-  test("reports only that it is still connecting if a store's time runs out before its first connection is ready", async () => {
+  test('reports only that it is still connecting if a store command times out before the first connection is ready', async () => {
     const proxy = await fixture.proxy();
     proxy.hold('answers');
     const store = redisStore(proxy.url);

@@ -61,7 +61,7 @@ describeWithRedisServer('Batches', () => {
   test.each([
     [8, [4, 4]],
     [24, [12, 12]],
-  ])('send the %d calls that follow from one reply as %j', async (count, batches) => {
+  ])('split the %d calls that one reply triggers into batches of %j', async (count, batches) => {
     const { store } = fixture;
     await store.inspect('other');
     const log = await fixture.commandLog();
@@ -222,7 +222,7 @@ describeWithRedisServer('Batches', () => {
     expect(replies).toMatchObject([ACQUIRED, failed(/NOPERM/), ACQUIRED]);
   });
 
-  test('are refused call by call by a full server, as single calls would be', async () => {
+  test('are refused call by call by a server that is out of memory, as single calls would be', async () => {
     const store = fixture.open((await fixture.ownRedis('--maxmemory', '1')).url);
     const refusal = { ...failed(/OOM /), retryable: true, mayHaveRun: false };
     await expect(acquire(store, 'k')).rejects.toMatchObject(refusal);
@@ -243,7 +243,7 @@ describeWithRedisServer('Batches', () => {
     await waitFor(async () => (await connections()) > before);
   });
 
-  test('give way to single calls when the database becomes sharded', async () => {
+  test('fall back to single calls when the database becomes sharded', async () => {
     const service = await Service.before(fixture.server.port, {});
     fixture.closeLater(() => service.network.close());
     const store = fixture.open(service.connection);

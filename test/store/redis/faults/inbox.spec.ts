@@ -31,7 +31,7 @@ describeWithRedisServer("A waiter's inbox", () => {
     return { first: await holder.acquire('order', { ttl: '1m' }), proxy, client, other };
   }
 
-  test('reopens after a cut, requests all keys again, and receives the next grant', async () => {
+  test('reopens after a disconnect, requests all keys again, and receives the next grant', async () => {
     const { first, proxy, client } = await scene();
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' });
     const before = await untilQueued(fixture, 'order', 1);
@@ -50,7 +50,7 @@ describeWithRedisServer("A waiter's inbox", () => {
     await fixture.expectNothingLeft();
   });
 
-  test('reopens if it is cut while opening, and only then counts as open', async () => {
+  test('reopens if it is disconnected while opening, and only then counts as open', async () => {
     const proxy = await fixture.proxy();
     const { prefix } = fixture;
     const store = new RedisLockStore({ connection: proxy.url, prefix, commandTimeoutMs: 10_000, warnings: console });
@@ -79,7 +79,7 @@ describeWithRedisServer("A waiter's inbox", () => {
     }
   });
 
-  test('may be cut when the grant is made, and the waiter still gets the lock', async () => {
+  test('may be disconnected when the grant is made, and the waiter still gets the lock', async () => {
     const { first, proxy, client } = await scene();
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' });
     await untilQueued(fixture, 'order', 1);
@@ -119,7 +119,7 @@ describeWithRedisServer("A waiter's inbox", () => {
     await fixture.expectNothingLeft();
   });
 
-  test('is reopened if it is half open and Redis still counts it, while polling finds the grants', async () => {
+  test('is reopened if it is half open and Redis still counts it as a subscriber; meanwhile, polling finds the grants', async () => {
     const { first, proxy, client, other } = await scene({ commandTimeout: 300 });
     proxy.freeze('messages');
     const before = proxy.count('messages');
@@ -168,7 +168,7 @@ describeWithRedisServer("A waiter's inbox", () => {
     await fixture.expectNothingLeft();
   });
 
-  test('makes the waiter verify a grant before it works, if the inbox opened after the last attempt', async () => {
+  test('makes the waiter verify a grant before the work starts, if the inbox opened after the last attempt', async () => {
     const { first, proxy, client } = await scene({ commandTimeout: 10_000 });
     let obtained = false;
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' }).finally(() => (obtained = true));

@@ -87,7 +87,7 @@ describeWithRedisServer('A server that lacks a command outside the scripts', () 
     });
   });
 
-  test('still grants locks without all of these commands, and each cause is logged once', async () => {
+  test('still grants locks if all of these commands are missing, and each cause is logged once', async () => {
     const { server, redis } = await without(...Object.keys(COMMANDS));
     expect((await serves(server.port, redis)).sort()).toEqual([
       expect.stringMatching(/^\[EVICTION_UNKNOWN\] This Redis has no INFO/),
@@ -113,7 +113,7 @@ describeWithRedisServer('A server that lacks a command outside the scripts', () 
   ];
 
   test.each(LACKING)(
-    'with WAIT %s, logs that at startup, refuses each lock with "replicas", and keeps nothing',
+    'with WAIT %s, causes a warning at startup, refuses each lock with "replicas", and leaves nothing behind',
     async (_, lacking) => {
       const client = fixture.client({ connection: await lacking('WAIT'), replicas: { ack: 1 } });
       await connected(client);

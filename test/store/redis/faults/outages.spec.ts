@@ -10,7 +10,7 @@ import { takeTurns } from './turns.js';
 describeWithRedisServer('When all connections between a process and Redis break,', () => {
   const fixture = LockFixture.use();
 
-  test('a cut shorter than the lease keeps the lock held, aborts no signal, and renewals resume', async () => {
+  test('an outage shorter than the lease keeps the lock held, aborts no signal, and renewals resume', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const lost = recordEvents(client, 'lost');
     const failed = recordEvents(client, 'renewalFailed');
@@ -27,7 +27,7 @@ describeWithRedisServer('When all connections between a process and Redis break,
     await fixture.expectNothingLeft();
   });
 
-  test('a cut longer than the lease loses the lock to a waiter elsewhere, and the returning holder does no harm', async () => {
+  test('an outage longer than the lease loses the lock to a waiter elsewhere, and the returning holder does no harm', async () => {
     const other = fixture.client();
     const { proxy, client } = await fixture.clientBehindProxy();
     const mine = await client.acquire('order', { ttl: '2s' });
@@ -48,7 +48,7 @@ describeWithRedisServer('When all connections between a process and Redis break,
     await fixture.expectNothingLeft();
   });
 
-  test('a waiter keeps its place and is served if the cut ends before its deadline', async () => {
+  test('a waiter keeps its place and is served if the outage ends before its deadline', async () => {
     const [holder, other] = [fixture.client(), fixture.client()];
     const { proxy, client } = await fixture.clientBehindProxy();
     await openInboxes(fixture, client, other);
@@ -148,7 +148,7 @@ describeWithRedisServer('When all connections between a process and Redis break,
     await fixture.expectNothingLeft();
   });
 
-  test('repeated cuts still serve many waiters one at a time, and leave nothing behind', async () => {
+  test('many waiters are still served one at a time through repeated outages, and leave nothing behind', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const other = fixture.client();
     const { failures, overlaps } = await takeTurns([client, other], 100, () => proxy.cut(), 200);

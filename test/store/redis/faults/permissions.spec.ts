@@ -97,7 +97,7 @@ describeWithRedisServer('When the server forbids pub/sub', () => {
   });
 
   test.each(Object.entries(FORBIDDEN))(
-    'without %s, an entry that was queued before the client knew is removed, and delays no other waiter',
+    'without %s, an entry queued before the client detected the refusal is removed, and delays no other waiter',
     async (_, rules) => {
       const [holder, other] = [fixture.client(), fixture.client()];
       const client = await limited(...rules);

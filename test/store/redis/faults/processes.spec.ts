@@ -64,7 +64,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a grant to a stopped waiter costs 3 s once, and removes its other entry from the queue too', async () => {
+  test("a grant to a stopped process delays the queue by 3 s once, and that process's other queue entry is removed too", async () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, holder, next);
     const first = await holder.acquire('order', { ttl: '1m' });

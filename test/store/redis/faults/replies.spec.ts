@@ -25,7 +25,7 @@ describeWithRedisServer('Replies that are lost or late', () => {
     return { first: await holder.acquire('order', { ttl: '1m' }), other, proxy, client };
   }
 
-  test('a waiter whose reply to queueing is lost keeps one place, and is served', async () => {
+  test('a waiter keeps one place, and is served, if the reply to the attempt that queued it is lost', async () => {
     const { first, other, proxy, client } = await scene();
     proxy.dropAnswer();
     const acquiring = client.acquire('order', { wait: '1m' });

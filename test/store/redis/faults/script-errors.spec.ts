@@ -28,7 +28,7 @@ describeWithRedisServer('An error inside a script', () => {
     ['return math.max({})', 'bad argument', lookScript.sha],
     ["error('unheard of')", 'unheard of', lookScript.sha],
     ['return {} + 1', 'attempt to perform', undefined],
-  ])('such as %s implies nothing about the lock, which stays held', async (lua, words, spared) => {
+  ])('such as %s is not treated as a loss, and the lock stays held', async (lua, words, spared) => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '1m' });
     const permit = await client.semaphore('pool', { permits: 2 }).acquire({ ttl: '1m' });

@@ -14,7 +14,7 @@ describeWithRedisServer('When Redis kills clients, pauses, loses data or restart
     fixture.redis.client('KILL', 'TYPE', type, 'SKIPME', 'yes');
 
   test.each(['normal', 'pubsub'] as const)(
-    'CLIENT KILL TYPE %s leaves the holder its lock and the waiters their places',
+    'after CLIENT KILL TYPE %s, the holder keeps its lock and the waiters keep their places',
     async (type) => {
       const [holder, a, b] = [fixture.client(), fixture.client(), fixture.client()];
       await openInboxes(fixture, a, b);

@@ -141,7 +141,7 @@ describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
     },
   );
 
-  test('a lower highest token is raised unless it has no expiry, since fence() always sets one', async () => {
+  test('fence() raises the stored highest token, but reports one without an expiry, since it always sets an expiry', async () => {
     const key = `${fixture.redisKey('k')}:highest`;
     await fixture.redis.set(key, '5', 'EX', 3_600);
     await fixture.client().fence('k', 7);

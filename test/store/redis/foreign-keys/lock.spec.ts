@@ -116,7 +116,7 @@ describeWithRedisServer("Foreign data in a lock's key", () => {
     },
   );
 
-  test('written into a held lock makes it lost, and is reported to every caller', async () => {
+  test('written into a held lock causes its loss, and is reported to every caller', async () => {
     const [holder, other] = [fixture.client(), fixture.client()];
     const locks = [await holder.acquire('k', { ttl: '1h' }), await holder.acquire('l', { ttl: '1h' })] as const;
     const key = fixture.redisKey('k');

@@ -5,7 +5,7 @@ import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 
 // Whatever this library stores beside the fence has an expiry. A key without one is foreign, whatever its name.
-describeWithRedisServer('Foreign data that looks like ours but has no expiry', () => {
+describeWithRedisServer("Foreign data that looks like the library's but has no expiry", () => {
   const fixture = LockFixture.use();
   const semaphore = async (client: LockClient): Promise<unknown> =>
     client.semaphore('k', { permits: 3 }).run(() => 'ran');

@@ -60,16 +60,19 @@ describeWithRedisServer('When the address moves to another Redis and the old one
     address.pointAt(next.port);
   }
 
-  test.each(['+info', '-info'])('an idle node with %s follows, and so does its inbox', async (permission) => {
-    await permit(permission);
-    await node({}, 1_000).acquire('order', { ttl: '1h' });
-    await until(old, 'PUBSUB CHANNELS', /inbox/);
-    await failOver();
-    await until(next, 'PUBSUB CHANNELS', /inbox/);
-    expect(await ask(old, 'CLIENT', 'LIST')).not.toContain('user=app');
-  });
+  test.each(['+info', '-info'])(
+    'an idle node with %s reconnects to the new server, and so does its inbox',
+    async (permission) => {
+      await permit(permission);
+      await node({}, 1_000).acquire('order', { ttl: '1h' });
+      await until(old, 'PUBSUB CHANNELS', /inbox/);
+      await failOver();
+      await until(next, 'PUBSUB CHANNELS', /inbox/);
+      expect(await ask(old, 'CLIENT', 'LIST')).not.toContain('user=app');
+    },
+  );
 
-  test('the inbox follows commands that return to another server, but not to the same', async () => {
+  test('the inbox reconnects only if the command connection reconnects to a different server', async () => {
     await permit();
     const client = node();
     await client.acquire('order', { ttl: '1h' });
@@ -84,7 +87,7 @@ describeWithRedisServer('When the address moves to another Redis and the old one
     await until(next, 'PUBSUB CHANNELS', /inbox/);
   });
 
-  test('an inbox stays if commands return to its server after READONLY', async () => {
+  test('the inbox stays connected if the command connection returns to the same server after READONLY', async () => {
     await permit();
     const client = node({ commandTimeout: '1s' });
     await client.acquire('order', { ttl: '1h' });

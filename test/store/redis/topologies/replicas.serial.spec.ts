@@ -153,7 +153,7 @@ describeWithRedisServer('Acknowledgement by replicas', () => {
   });
 
   test.each([{}, { fair: true }, { permits: 2 }])(
-    'serves calls that keep arriving again once stalled replicas are back, and leaves nothing: %j',
+    'recovers under continuous calls once stalled replicas are back, and leaves nothing behind: %j',
     async (options) => {
       const network = await proxy();
       network.delay('commands', () => 30);
