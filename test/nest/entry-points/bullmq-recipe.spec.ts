@@ -85,7 +85,7 @@ describeWithRedis('The BullMQ recipe, with a job that has one attempt', () => {
     expect(await job('completed')).toMatchObject(SETTLED);
   });
 
-  test("keeps the job's attempt if a Redis that holds both the queue and the locks hangs", async () => {
+  test("does not use up the job's attempt if the Redis for both the queue and the locks hangs", async () => {
     const redis = await fixture.ownRedis();
     let calls = 0;
     @Processor('orders')

@@ -18,7 +18,7 @@ describeWithRedisServer('A locked @GrpcStreamMethod', () => {
     expect(outcomes.filter(([, outcome]) => JSON.stringify(outcome) !== JSON.stringify(COMPLETE))).toEqual([]);
   }, 180_000);
 
-  test('leaves the replay to a handler that has subscribed before it calls a locked service', async () => {
+  test('leaves the message replay to a handler that subscribes before it calls a locked service', async () => {
     const handler: Upload['handler'] = async (rows, service) => {
       const replies = throughSubject(rows);
       await service(rows);
@@ -29,7 +29,7 @@ describeWithRedisServer('A locked @GrpcStreamMethod', () => {
   });
 
   test.each(['grpc Locked', 'grpc LockedHandler', 'grpc service'])(
-    'logs that it has lost replies if it returns their Subject after a second: %s',
+    'warns about lost replies if the method returns their Subject after a second: %s',
     async (place) => {
       const body: Upload['body'] = async (rows) => {
         const replies = throughSubject(rows);

@@ -174,10 +174,10 @@ describeWithRedis('The key of @LockedHandler', () => {
   }
 
   test.each([
-    ['a root that no request has', 'order:<session.id>', /<session\.id>.*user, params, query, body, headers/],
-    ['no placeholder', 'order:<>', /@LockedHandler on Bad\.get/],
-    ['an open bracket', 'order:<params.id', /@LockedHandler on Bad\.get/],
-    ['another type', 'order:<params.id:float>', /Use ":int", ":uuid" or ":lower"/],
+    ['an unknown request part', 'order:<session.id>', /<session\.id>.*user, params, query, body, headers/],
+    ['an empty placeholder', 'order:<>', /@LockedHandler on Bad\.get/],
+    ['an unclosed bracket', 'order:<params.id', /@LockedHandler on Bad\.get/],
+    ['an unknown type', 'order:<params.id:float>', /Use ":int", ":uuid" or ":lower"/],
     ['null', null as never, /a key template must be a string \(got null/],
     ['an empty list', [] as never, /the list of keys is empty/],
   ])('is rejected when the class is defined: %s', (_what, key, message) => {

@@ -81,7 +81,7 @@ describeWithRedis('A lock beside another interceptor', () => {
     ['@Locked', () => Locked(KEY, { wait: 0 }) as MethodDecorator, 429],
     ['@IdempotentHandler', () => IdempotentHandler('secret'), 409],
   ])('%s', (_, lock, busy) => {
-    test.each(CASES)('excludes a second request if one %s %s', async (place, __, intercept) => {
+    test.each(CASES)('excludes a second request if an %s interceptor %s', async (place, __, intercept) => {
       const work = new Work();
       const { send } = await serve(arrange(lock(), place, intercept), work.run);
       const first = send();
@@ -93,7 +93,7 @@ describeWithRedis('A lock beside another interceptor', () => {
     });
   });
 
-  test.each(CASES)('GraphQL gets the code of a busy lock, not its key, if one %s %s', async (place, _, intercept) => {
+  test.each(CASES)('GraphQL gets LOCK_BUSY but no key if an %s interceptor %s', async (place, _, intercept) => {
     const work = new Work();
     const send = await serveGraphql(arrange(LockedHandler(KEY, { wait: 0 }), place, intercept), work.run);
     const first = send();
@@ -106,7 +106,7 @@ describeWithRedis('A lock beside another interceptor', () => {
     await fixture.expectNothingLocked();
   });
 
-  test.each(CASES)('a lost lock fails the request if one %s %s', async (place, _, intercept) => {
+  test.each(CASES)('a lost lock fails the request if an %s interceptor %s', async (place, _, intercept) => {
     const { send, server } = await serve(arrange(LockedHandler(KEY, { ttl: '300ms' }), place, intercept), async () => {
       await server.locks.forceRelease(KEY);
       await waitFor(() => currentLock().lost);
@@ -191,7 +191,7 @@ describeWithRedis('A lock beside another interceptor', () => {
     test.each<[string, number, Intercept]>([
       ['a cached value', 201, () => of('cached')],
       ['no value', 500, () => EMPTY],
-    ])('%s leaves nothing locked', async (_, status, intercept) => {
+    ])('responding with %s leaves nothing locked', async (_, status, intercept) => {
       const work = new Work();
       const { send } = await serve(arrange(LockedHandler(KEY), place, intercept), work.run);
       expect([(await send()).status, work.calls]).toEqual([status, 0]);
@@ -220,7 +220,7 @@ describeWithRedis('A lock beside another interceptor', () => {
     });
   });
 
-  test("an outer interceptor's second call doesn't re-enter the lock of a handler that has timed out inside", async () => {
+  test("an outer interceptor's retry doesn't re-enter the handler's lock after an inner timeout", async () => {
     const [timeout, work] = [new Subject<void>(), new Work()];
     const { send } = await serve(
       applyDecorators(

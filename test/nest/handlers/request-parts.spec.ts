@@ -95,12 +95,12 @@ describeWithRedis('The request parts in a @LockedHandler key', () => {
 
   test.each([
     [
-      'a root that nothing has',
+      'a part that no handler type provides',
       'order:<session.id>',
       /<session\.id>.*user, params.*data, context, client, args, parent/,
     ],
     [
-      'roots that nothing has together',
+      'parts of different handler types',
       'order:<params.id>:<data.id>',
       /no handler type provides everything .*params, data/,
     ],

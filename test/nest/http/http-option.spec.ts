@@ -108,7 +108,7 @@ describeWithRedis('The option http', () => {
     },
   );
 
-  test('an exception that is made by hand has the status of its error', () => {
+  test('a manually created LockHttpException has the status of its error', () => {
     const exception = new LockHttpException(new LockBusyError('k', 'held', undefined));
     expect(exception.getStatus()).toBe(429);
     expect(new LockHttpException(exception.cause as LockBusyError, { status: 423 }).getStatus()).toBe(423);

@@ -169,7 +169,7 @@ describeWithRedis("The module's interceptor", () => {
       expect(server.app.get(Routes).closed).toEqual([1, 2, 3]);
     });
 
-    test("leaves the router an empty list for such a route, and still maps the route's errors", async () => {
+    test('gives the router an empty list if a route has no other interceptor, and still maps its errors', async () => {
       const server = await fixture.server({ platform, controllers: [Routes] });
       const intercept = jest.spyOn(InterceptorsConsumer.prototype, 'intercept');
       fixture.closeLater(() => intercept.mockRestore());
@@ -192,7 +192,7 @@ describeWithRedis("The module's interceptor", () => {
     expect([(await server.get('/plain')).text, started]).toEqual(['last', ['last']]);
   });
 
-  test('runs inline beside that of another copy of the library', async () => {
+  test('runs inline beside the interceptor of another copy of the library', async () => {
     const providers = [{ provide: APP_INTERCEPTOR, useValue: new OfAnotherCopy() }];
     const server = await fixture.server({ controllers: [Routes], providers });
     expect((await server.get('/plain')).text).toBe('plain, mapped');
@@ -210,7 +210,7 @@ describeWithRedis("The module's interceptor", () => {
     expect((await server.get('/rejects')).status).toBe(429);
   });
 
-  test('gives the same responses if Nest calls it like any other', async () => {
+  test('gives the same responses if Nest calls it as an ordinary interceptor', async () => {
     const server = await fixture.server({ controllers: [Routes] });
     const consumer: { intercept: unknown } = InterceptorsConsumer.prototype;
     const { intercept } = consumer;
@@ -223,11 +223,11 @@ describeWithRedis("The module's interceptor", () => {
 });
 
 test.each<[string, boolean, unknown]>([
-  ['is as we know it', true, unpatched],
+  ['has the expected signature', true, unpatched],
   ['is wrapped by a tracer', true, (...args: unknown[]) => args],
   ['is gone', false, undefined],
   ['has other parameters', false, (call: unknown) => call],
-])("If Nest's method %s, whether it's patched is %s", (_, isPatched, intercept) => {
+])("Nest's intercept method %s (patched: %s)", (_, isPatched, intercept) => {
   const prototype = { intercept };
   runInterceptorsInline({ interceptorsConsumer: Object.create(prototype) } as unknown as ExternalContextCreator);
   expect(prototype.intercept !== intercept).toBe(isPatched);

@@ -47,6 +47,6 @@ test.each<[string, () => DynamicModule[]]>([
   expect(await observe(imports())).toEqual({ status: 500, isPatched: false, routes: 1, chains: 0 });
 });
 
-test("a named instance alone installs both, and makes no route besides the app's own", async () => {
+test('a named instance alone installs the interceptor and its patch, and adds no route', async () => {
   expect(await observe([named()])).toEqual({ status: 429, isPatched: true, routes: 1, chains: 0 });
 });

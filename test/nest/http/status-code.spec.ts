@@ -98,11 +98,11 @@ describeWithRedis('statusCode over HTTP', () => {
 
   describe.each(PLATFORMS)('with %s', (platform) => {
     test.each<[string, Type | undefined, object]>([
-      ['is there for a filter of lock errors', ReadsStatusCode, busy],
-      ['is there for a catch-all filter', CatchesAll, busy],
+      ['is visible to a filter for lock errors', ReadsStatusCode, busy],
+      ['is visible to a catch-all filter', CatchesAll, busy],
       ["is hidden from Nest's own filter", undefined, unexpected],
-      ['is hidden from a catch-all subclass of it', Inherited, unexpected],
-      ['is hidden from a subclass of it for lock errors', Delegates, unexpected],
+      ["is hidden from a catch-all subclass of Nest's filter", Inherited, unexpected],
+      ["is hidden from a subclass of Nest's filter that catches lock errors", Delegates, unexpected],
     ])('%s', async (_, useClass, body) => {
       // The rule of Nest 11, which is laxer than that of the installed version.
       const filter: { isHttpError: unknown } = BaseExceptionFilter.prototype;

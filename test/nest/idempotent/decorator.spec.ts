@@ -150,7 +150,7 @@ describe('@Idempotent when the class is defined', () => {
     });
 
   test.each([
-    ['a parameter that is none', 'pay:<order>', undefined, /@Idempotent on Bad\.pay.*no parameter "order"/],
+    ['an unknown parameter', 'pay:<order>', undefined, /@Idempotent on Bad\.pay.*no parameter "order"/],
     ['keep', 'pay:<id>', { keep: '1 century' }, /@Idempotent on Bad\.pay.*"keep"/],
     ['maxBytes', 'pay:<id>', { maxBytes: -1 }, /@Idempotent on Bad\.pay.*"maxBytes"/],
     ['permits', 'pay:<id>', { permits: 3 }, /@Idempotent on Bad\.pay.*"permits"/],

@@ -16,9 +16,9 @@ describeWithRedis('With the bodies of Express 4, a replay', () => {
 
   test.each([
     ['warns without throwing if the parsers have skipped the body', { body: {} }, 1],
-    ['is silent if a parser has found it empty', { body: {}, _body: true }, 0],
-    ['is silent if multer has found it empty', { body: Object.create(null) }, 0],
-    ['is silent if a middleware has set it', { body: { text: 'one' } }, 0],
+    ['logs nothing if a parser found the body empty', { body: {}, _body: true }, 0],
+    ['logs nothing if multer found the body empty', { body: Object.create(null) }, 0],
+    ['logs nothing if a middleware has set the body', { body: { text: 'one' } }, 0],
   ])('%s', async (_, parsed, count) => {
     const read = async (request: Readable, _response: unknown, next: () => void) => {
       await text(request);

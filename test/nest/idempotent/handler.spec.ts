@@ -217,10 +217,10 @@ describe('@IdempotentHandler when the class is defined', () => {
   test.each([
     ['no scope', undefined, {}, /the scope must identify who the responses belong to/],
     ['an empty scope', '', {}, /the scope must identify who the responses belong to/],
-    ['a root that no request has', 'pay:<session.id>', {}, /<session\.id>.*user, params, query, body, headers/],
+    ['an unknown request part', 'pay:<session.id>', {}, /<session\.id>.*user, params, query, body, headers/],
     ['required', 'pay', { required: 'no' }, /"required" must be true or false/],
     ['keep', 'pay', { keep: 0 }, /"keep"/],
-    ['an option that is none', 'pay', { header: 'X-Key' }, /unknown option "header"/],
+    ['an unknown option', 'pay', { header: 'X-Key' }, /unknown option "header"/],
     ['permits', 'pay', { permits: 2 }, /"permits"/],
   ])('rejects an invalid argument: %s', (_, scope, options, message) => {
     const error = define(scope as never, options);

@@ -78,7 +78,7 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
   const warningOf = (method: string): unknown =>
     expect.stringMatching(`^\\[IDEMPOTENT_VALUE_MISSING\\] @Idempotent on Orders.${method}: .* option "when"`);
 
-  test('throws before the work if the warning is named', async () => {
+  test("throws before the work if IDEMPOTENT_VALUE_MISSING is set to 'throw'", async () => {
     const lock = { warnings: { IDEMPOTENT_VALUE_MISSING: 'throw' } } as const;
     const orders = (await fixture.module({ providers: [Orders], lock })).get(Orders);
     const named = { warning: 'IDEMPOTENT_VALUE_MISSING' };
@@ -104,7 +104,7 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
   });
 
   test.each([undefined, { id: undefined }, { id: null }, { id: ' ' }])(
-    'warns once, and keeps the key: %j',
+    'warns once, and leaves the key unchanged: %j',
     async (dto) => {
       const orders = await start();
       expect(await orders.optional('ann', { id: '5' })).toBe('run 1');
@@ -124,7 +124,7 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect(warnings()).toEqual([warningOf('both')]);
   });
 
-  test('warns of a value before the last only once a call gets a stored result, and not if "when" is set', async () => {
+  test('warns about a placeholder other than the last only when a stored result is reused, and never with "when"', async () => {
     const orders = await start();
     expect([await orders.scoped(null, 'a'), await orders.scoped(null, 'b')]).toEqual(['run 1', 'run 2']);
     expect([await orders.declared(null, 'a'), await orders.declared(null, 'a')]).toEqual(['run 3', 'run 3']);
@@ -135,7 +135,7 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
   });
 
   test.each(['pay:undefined', 'undefined:7', 'pay:{undefined}:7', 'pay-undefined', 'undefined'])(
-    'warns once of a function that returns %j, and keeps the key',
+    'warns once about a key function that returns %j, and leaves the key unchanged',
     async (key) => {
       const orders = await start();
       expect([await orders.computed(key), await orders.computed(key)]).toEqual(['run 1', 'run 1']);
@@ -143,7 +143,7 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     },
   );
 
-  test('says nothing of a value that only contains "undefined", and lockKey refuses a missing one', async () => {
+  test('does not warn if a value merely contains "undefined", and lockKey rejects a missing value', async () => {
     const orders = await start();
     for (const key of ['post:undefined-behaviour', 'user:undefined@example.com', 'undefinedness'])
       await orders.computed(key);
@@ -151,7 +151,7 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect(warnings()).toEqual([]);
   });
 
-  test("warns once of a handler's scope function, but not of the client's key", async () => {
+  test('warns once about "undefined" from a handler\'s scope function, but not in the client\'s key', async () => {
     const app = await fixture.server({ controllers: [Payments], lock: { warnings: 'throw' } });
     const pay = async (headers: Record<string, string>): Promise<number> =>
       (await fetch(app.url, { method: 'POST', headers: { 'idempotency-key': 'undefined', ...headers } })).status;
@@ -160,7 +160,7 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect(warnings()).toEqual([expect.stringMatching(/^\[IDEMPOTENT_VALUE_MISSING].*Payments.pay: .*lockKey/)]);
   });
 
-  test('names the default instead of "when", if the parameter has one', async () => {
+  test('warns about the parameter\'s default, if it has one, instead of suggesting "when"', async () => {
     expect(await (await fixture.module({ providers: [Reports] })).get(Reports).write()).toBe('eu');
     expect(warnings()).toEqual([expect.stringContaining('[DEFAULT_NOT_IN_KEY]')]);
   });

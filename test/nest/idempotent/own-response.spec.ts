@@ -84,7 +84,7 @@ describeWithRedis('@Idempotent on a handler that writes its own response', () =>
   });
 
   test.each(PLATFORMS)(
-    'responds to a repeat on %s once either advice is followed, and logs nothing',
+    'responds to a repeated request on %s with either suggested fix, and logs nothing',
     async (platform) => {
       const server = await fixture.server({ controllers: [CorrectHooks], providers: [Resolver], platform });
       const post = async (path: string, headers = {}): Promise<unknown> =>

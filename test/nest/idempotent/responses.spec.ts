@@ -118,7 +118,7 @@ describeWithRedis('The replay of @IdempotentHandler', () => {
       expect(await send(server)).toMatchObject({ status: 201, json: [1] });
     });
 
-    test('is readable whatever the first client accepted, and has the headers of its own request', async () => {
+    test('is readable whichever encoding the first client accepted, and has the headers of its own request', async () => {
       const body = { text: 'x'.repeat(5_000) };
       const route = oneRoute(
         (reply) => {
@@ -185,24 +185,27 @@ describeWithRedis('The replay of @IdempotentHandler', () => {
     test.each([
       [undefined, 201, 1],
       [402, 402, 2],
-    ])('follows the status %s of a handler that an interceptor stopped waiting for', async (own, status, runs) => {
-      const [gate, timeout] = [deferred(), new Subject<void>()];
-      const route = oneRoute(
-        async (reply) => {
-          timeout.next();
-          timeout.complete();
-          await gate.promise;
-          if (own) reply.status(own);
-          return { id: 1 };
-        },
-        [piped(takeUntil(timeout))],
-      );
-      const server = await start(route);
-      expect((await send(server)).status).toBe(500);
-      gate.resolve();
-      await released();
-      expect([await send(server), route.runs]).toMatchObject([{ status, json: { id: 1 } }, runs]);
-    });
+    ])(
+      'respects the status (%s) set by a handler that an interceptor stopped waiting for',
+      async (own, status, runs) => {
+        const [gate, timeout] = [deferred(), new Subject<void>()];
+        const route = oneRoute(
+          async (reply) => {
+            timeout.next();
+            timeout.complete();
+            await gate.promise;
+            if (own) reply.status(own);
+            return { id: 1 };
+          },
+          [piped(takeUntil(timeout))],
+        );
+        const server = await start(route);
+        expect((await send(server)).status).toBe(500);
+        gate.resolve();
+        await released();
+        expect([await send(server), route.runs]).toMatchObject([{ status, json: { id: 1 } }, runs]);
+      },
+    );
 
     test.each<[string, (gate: Promise<void>) => unknown]>([
       ['an entity', async (gate) => gate.then(() => new User())],

@@ -71,7 +71,7 @@ describeWithRedis('A response stored by @IdempotentHandler', () => {
         expect(Buffer.byteLength(await stored())).toBeLessThan(2 * MAX_BYTES + 1_000);
       });
 
-      test('gets a 409 with one more byte', async () => {
+      test('gives a retry a 409 if it is one byte over maxBytes', async () => {
         const send = await start(file(MAX_BYTES + 1));
         expect([(await send()).status, (await send()).status]).toEqual([201, 409]);
       });
@@ -80,7 +80,7 @@ describeWithRedis('A response stored by @IdempotentHandler', () => {
     test.each([
       [0, 201],
       [1, 409],
-    ])('with an envelope of maxBytes + %i around a small result gives a retry a %i', async (extra, status) => {
+    ])('with a small result in an envelope of maxBytes + %i, a retry gets a %i', async (extra, status) => {
       const padding = MAX_BYTES + extra - JSON.stringify({ data: 1, receipt: '' }).length;
       const envelope = piped(map((data) => ({ data, receipt: randomUUID().padEnd(padding) })));
       const send = await start(oneRoute(() => 1, [envelope]));

@@ -99,7 +99,7 @@ describeWithRedis('@Leader', () => {
     ['a subclass', [{ provide: Feed, useClass: class extends Feed {} }]],
     ['the result of a factory', [{ provide: Feed, useFactory: () => new Feed() }]],
     ['a provider with an alias', [Feed, { provide: 'alias', useExisting: Feed }]],
-  ])('makes %s one candidate', async (_, providers) => {
+  ])('registers %s as a single candidate', async (_, providers) => {
     const app = await Test.createTestingModule({ imports: [fixture.lockModule()], providers }).compile();
     fixture.closeLater(() => app.close());
     const elect = jest.spyOn(locksOf(app), 'elect');

@@ -31,7 +31,7 @@ describeWithRedis('A parameter with a default in a key', () => {
     return async (...args) => stock.add(...args);
   }
 
-  test('is named by the error for a missing value, which does not suggest "?"', async () => {
+  test('causes a missing-value error that names the default and does not suggest "?"', async () => {
     const add = await start('stock:<region>', "region = 'eu'");
     const { message } = (await rejection(add())) as Error;
     expect(message).toContain("can't see the default 'eu'");
@@ -64,7 +64,7 @@ describeWithRedis('A parameter with a default in a key', () => {
     expect(warnings()).toHaveLength(1);
   });
 
-  test('is offered a key function that TypeScript accepts', async () => {
+  test('causes a warning whose suggested key function type-checks', async () => {
     await start(['stock:<dto.sku>:<region?:lower>', 'all'], "dto, region = 'eu'");
     const code = `
       import { Locked, lockKey } from 'nestjs-redis-lock';
@@ -81,7 +81,7 @@ describeWithRedis('A parameter with a default in a key', () => {
     ['<dto.region?>', 'dto = DEFAULTS', 'DEFAULTS'],
     ['<0.region?>', "{ region = 'eu' } = { region: 'us' }", "{ region = 'eu' } = { region: 'us' }"],
     ['<tenant?>:<region?>', "tenant, region = 'eu'", "'eu'"],
-  ])('%s on (%s) is named without a function to paste, which would be wrong', async (key, parameters, named) => {
+  ])('%s on (%s) logs the default, but no code, which would be wrong', async (key, parameters, named) => {
     await start(`stock:${key}`, parameters);
     expect(warnings()).toEqual([expect.stringContaining(`can't see the default ${named}.`)]);
     expect(warnings()[0]).toMatch(/a key function that has the same default\.$/);

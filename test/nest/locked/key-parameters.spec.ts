@@ -114,13 +114,13 @@ describeWithRedis('The key of @Locked', () => {
     ['rest, by position behind another', 'orders:1:3', (orders) => orders.positionInRest(1, 2, 3)],
     ['minified, by position', 'order:7', (orders) => orders.minified(7, 'b')],
     ['hidden by a decorator below, by position', 'order:7', (orders) => orders.hidden(7)],
-    ['a decorator that would hide it, above', 'order:7', (orders) => orders.hiddenAfterwards(7)],
+    ['with a wrapping decorator above', 'order:7', (orders) => orders.hiddenAfterwards(7)],
     [
       'with comments, brackets and quotes between',
       'tricky:x:z',
       (orders) => orders['a name that is none']('x', '', 'z'),
     ],
-    ['not of ASCII', 'order:7', (orders) => orders.unicode(7)],
+    ['with a non-ASCII name', 'order:7', (orders) => orders.unicode(7)],
     ['of a method with private fields and super', 'order:7 secret super', (orders) => orders.privateAndSuper(7)],
   ])('case 32: reads a parameter (%s) into %s', async (_what, key, call) => {
     const orders = (await fixture.module({ providers: [Orders] })).get(Orders);
@@ -164,7 +164,7 @@ describeWithRedis('The key of @Locked', () => {
       },
     ],
     [
-      'the name that the minifier took',
+      'a name that the minifier replaced',
       'order:<userId>',
       (key) => {
         class Minified {

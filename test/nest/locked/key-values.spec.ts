@@ -127,7 +127,7 @@ describeWithRedis('A placeholder of @Locked', () => {
     ['a function', () => 'x'],
     ['an empty string', ''],
     ['white space', ' \t'],
-    ['a number that has lost digits', 2 ** 53],
+    ['a number that has lost precision', 2 ** 53],
   ])('case 31: rejects %s instead of converting it to text', async (_what, value) => {
     const orders = await start();
     const error = await rejection(orders.value(value));

@@ -106,12 +106,12 @@ describeWithRedis('@LockDefaults', () => {
   });
 
   test.each<[string, object, RegExp]>([
-    ['an option that is none', { tll: 1 }, /@LockDefaults on Wrong.*unknown option "tll"/],
+    ['an unknown option', { tll: 1 }, /@LockDefaults on Wrong.*unknown option "tll"/],
     ['a wrong value', { ttl: 0 }, /@LockDefaults on Wrong.*"ttl"/],
-    ['what belongs to one lock', { permits: 2 }, /"permits" can only be set per lock/],
+    ['a per-lock option', { permits: 2 }, /"permits" can only be set per lock/],
     ['an empty namespace', { namespace: '' }, /"namespace" must be .*\(got ''\)/],
-    ['a namespace that is no string', { namespace: 7 }, /"namespace" must be .*\(got 7\)/],
-    ['what does not fit to a method', { minHold: '1m' }, /@Locked on buy.*"minHold"/],
+    ['a non-string namespace', { namespace: 7 }, /"namespace" must be .*\(got 7\)/],
+    ["a default that conflicts with a method's options", { minHold: '1m' }, /@Locked on buy.*"minHold"/],
   ])('rejects %s when the class is defined', (_, options, message) => {
     const error = thrownBy(() => {
       @LockDefaults(options)

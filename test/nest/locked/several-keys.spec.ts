@@ -98,11 +98,11 @@ describeWithRedis('A method with several keys', () => {
   });
 
   const wrong: [what: string, define: () => void, message: string][] = [
-    ['none in @Locked', () => Locked([]), 'Pass at least one key'],
+    ['no keys in @Locked', () => Locked([]), 'Pass at least one key'],
     ['a parameter that does not exist', () => Locked(['a:<id>', 'b:<idd>']), 'no parameter "idd"'],
-    ['what is no key', () => Locked(['a', 7 as never]), 'each key must be a template'],
-    ['none in @LockedHandler', () => LockedHandler([]), 'Pass at least one key'],
-    ['a root that no request has', () => LockedHandler(['a:<params.id>', 'b:<id>']), 'must start with one of'],
+    ['a value that is not a key', () => Locked(['a', 7 as never]), 'each key must be a template'],
+    ['no keys in @LockedHandler', () => LockedHandler([]), 'Pass at least one key'],
+    ['an unknown request part', () => LockedHandler(['a:<params.id>', 'b:<id>']), 'must start with one of'],
   ];
   test.each(wrong)('is rejected when the class is defined: %s', (_, decorator, message) => {
     const error = thrownBy(() => {

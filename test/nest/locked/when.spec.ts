@@ -162,8 +162,8 @@ describeWithRedis('The option "when" of @Locked', () => {
   });
 
   test.each<[what: string, decorate: () => MethodDecorator | ReturnType<typeof Locked>, expected: RegExp]>([
-    ['no function', () => Locked('all', { when: true as never }), /option "when" must be a function.*\(got true\)/],
-    ['no function in @Idempotent', () => Idempotent('all', { when: true as never }) as never, /must be a function/],
+    ['a non-function', () => Locked('all', { when: true as never }), /option "when" must be a function.*\(got true\)/],
+    ['a non-function in @Idempotent', () => Idempotent('all', { when: true as never }) as never, /must be a function/],
     ['@IdempotentHandler', () => IdempotentHandler('all', { when: () => true } as never), /unknown option "when"/],
     ['@LockedHandler', () => LockedHandler('all', { when: () => true } as never), /unknown option "when"/],
   ])('is rejected when the class is defined: %s', (_, decorate, expected) => {

@@ -47,7 +47,7 @@ describeWithRedis('With the instrument of @nestjs/observe', () => {
     });
   });
 
-  test("a lazy proxy stays asleep, and the traps of one that isn't wrapped may throw", async () => {
+  test('a lazy proxy is not triggered, and an unwrapped proxy whose traps throw is tolerated', async () => {
     const wake = jest.fn(() => {
       throw new Error('Outside of a request');
     });
@@ -61,7 +61,7 @@ describeWithRedis('With the instrument of @nestjs/observe', () => {
     expect(fixture.logs.of('warn')).toEqual([]);
   });
 
-  test('a leader with several tokens is one candidate', async () => {
+  test('a leader with several injection tokens is a single candidate', async () => {
     @Injectable()
     @Leader('feed')
     class Feed {
@@ -79,7 +79,7 @@ describeWithRedis('With the instrument of @nestjs/observe', () => {
     expect(elect).toHaveBeenCalledTimes(1);
   });
 
-  test('a task knows its tick if it has the service under another token', async () => {
+  test('a task gets its tick if LockService is injected under another token', async () => {
     const tick = deferred<number | undefined>();
     class Jobs {
       @Cron('* * * * * *')
@@ -95,7 +95,7 @@ describeWithRedis('With the instrument of @nestjs/observe', () => {
     expect(await tick.promise).toEqual(expect.any(Number));
   });
 
-  test('traced calls, which run on the proxy, share a run with the others', async () => {
+  test('traced calls, which run on the proxy, share a run with untraced calls', async () => {
     const { locks } = await start();
     const work = jest.fn(async () => 'done');
     const args = ['report', work, { coalesce: 'running' }] as const;

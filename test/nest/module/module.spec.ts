@@ -150,20 +150,20 @@ describeWithRedis('RedisLockModule', () => {
   });
 
   test.each<[string, object, RegExp]>([
-    ['a duration that is none', { ttl: '5 parsecs' }, /"ttl".*5 parsecs/],
+    ['an invalid duration', { ttl: '5 parsecs' }, /"ttl".*5 parsecs/],
     ['a ttl of zero', { ttl: 0 }, /"ttl"/],
     ['a nested duration', { shutdown: { drain: -1 } }, /"shutdown\.drain"/],
     ['a nested option that does not exist', { backoff: { maximum: 1 } }, /"backoff\.maximum"/],
     ['an option that does not exist', { tll: '10s' }, /"tll"/],
     ['a prefix that Redis could misread', { prefix: 'a{b}' }, /"prefix"/],
-    ['a flag that is none', { renew: 'often' }, /"renew"/],
+    ['an invalid flag', { renew: 'often' }, /"renew"/],
     ['a logger that cannot warn', { logger: { error: () => undefined } }, /"logger" must be an object with warn/],
     ['both a connection and a store', { store: 'memory' }, /"connection", "nodes" and "store"/],
-    ['neither', { connection: undefined }, /"connection", "nodes" and "store"/],
+    ['neither a connection nor a store', { connection: undefined }, /"connection", "nodes" and "store"/],
     ['an empty URL', { connection: '' }, /"connection"/],
-    ['a URL of something else', { connection: 'http://localhost' }, /"connection"/],
+    ['a non-Redis URL', { connection: 'http://localhost' }, /"connection"/],
     ['a number', { connection: 6379 }, /"connection"/],
-    ['a store that is none', { connection: undefined, store: {} }, /"store"/],
+    ['an invalid store', { connection: undefined, store: {} }, /"store"/],
   ])('fails to start and names the invalid option: %s', async (_what, bad, message) => {
     const forRoot = async (): Promise<unknown> =>
       fixture.compile({ imports: [RedisLockModule.forRoot({ ...options(), ...bad })] });
@@ -180,24 +180,16 @@ describeWithRedis('RedisLockModule', () => {
     ['forRoot with a URL', () => RedisLockModule.forRoot('redis://localhost' as never), /must be an object/],
     ['forRootAsync without options', () => RedisLockModule.forRootAsync(null as never), /forRootAsync: .*an object/],
     ['forRootAsync without any factory', () => RedisLockModule.forRootAsync({}), /exactly one of "useFactory"/],
-    [
-      'a factory that is none',
-      () => RedisLockModule.forRootAsync({ useFactory: {} as never }),
-      /"useFactory" \(a func/,
-    ],
-    ['a class that is none', () => RedisLockModule.forRootAsync({ useClass: null as never }), /"useClass"/],
-    [
-      'an existing one that is none',
-      () => RedisLockModule.forRootAsync({ useExisting: null as never }),
-      /"useExisting"/,
-    ],
+    ['an invalid useFactory', () => RedisLockModule.forRootAsync({ useFactory: {} as never }), /"useFactory" \(a func/],
+    ['an invalid useClass', () => RedisLockModule.forRootAsync({ useClass: null as never }), /"useClass"/],
+    ['an invalid useExisting', () => RedisLockModule.forRootAsync({ useExisting: null as never }), /"useExisting"/],
     [
       'two factories',
       () => RedisLockModule.forRootAsync({ useFactory: options, useClass: OptionsFactory }),
       /exactly one of/,
     ],
     [
-      'isGlobal as a text',
+      'isGlobal as a string',
       () => RedisLockModule.forRoot({ ...options(), isGlobal: 'no' as never }),
       /"isGlobal" must be true or false \(got 'no'\)/,
     ],
@@ -230,7 +222,7 @@ describe('forRoot in two modules', () => {
     [{}, 1],
     [{ name: 'other' }, 0],
     [{ prefix: 'other', isGlobal: false }, 0],
-  ])('with %j in the second logs %i warnings at startup', async (second, count) => {
+  ])('with %j in the second module, logs %i warnings at startup', async (second, count) => {
     const warn = jest.fn();
     const options = { store: 'memory', logger: { warn } } as const;
     @Module({ imports: [RedisLockModule.forRoot({ ...options, ...second })] })

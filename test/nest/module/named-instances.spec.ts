@@ -155,7 +155,7 @@ describeWithRedis('Named instances', () => {
     expect((await fetch(await nest.getUrl())).status).toBe(429);
   });
 
-  test('fail the startup with the missing import if no module provides them', async () => {
+  test('fail the startup and name the missing import if no module provides them', async () => {
     // Nest doesn't close the providers that it created before a failed startup, so these stores are in memory.
     const lock = { connection: undefined, store: 'memory' } as const;
     const inMemory = RedisLockModule.forRoot({ name: 'payments', store: 'memory' });

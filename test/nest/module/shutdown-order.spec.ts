@@ -252,7 +252,7 @@ describeWithRedis('During the shutdown', () => {
     await closing;
   });
 
-  test('work that hangs in two instances delays the exit by shutdown.drain once', async () => {
+  test('work that hangs in two instances delays the exit by one shutdown.drain, not two', async () => {
     const imports = [undefined, 'other'].map((name) => RedisLockModule.forRoot({ name, store: 'memory' }));
     const app = await fixture.compile({ imports });
     jest.useFakeTimers();

@@ -58,7 +58,7 @@ describeWithRedis('In a subclass', () => {
       { what: 'overridden with it, calling super', own: [decorator], runs: ['override', 'base'] },
       { what: 'overridden without it', own: [], runs: ['override'] },
       { what: 'overridden without it, calling super', own: [], runs: ['override', 'base'] },
-    ])('$what: applies, or the startup says that it does not', async ({ own, runs }) => {
+    ])('$what: the decorator applies, or the startup logs a warning', async ({ own, runs }) => {
       const { controllers, ran } = subclass([Post(), decorator], own && [Post(), ...own], runs.length === 2);
       const server = await fixture.server({ controllers, lock: { warnings: 'throw' } });
       const isLost = name.endsWith('Handler') && own?.length === 0;

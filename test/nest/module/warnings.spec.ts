@@ -135,7 +135,7 @@ describeWithRedis('Warnings in a Nest application', () => {
     ['DURATION_TOO_SHORT', ShortTask],
     ['DURATION_TOO_SHORT', ShortLeader],
     ['MIN_HOLD_TOO_LONG', LongInterval],
-  ])('%s is logged at startup, or fails it: %p', async (warning, provider) => {
+  ])('%s is logged at startup, or fails the startup if set to throw: %p', async (warning, provider) => {
     const scheduler = ScheduleModule.forRoot({ cronJobs: false, intervals: false });
     await fixture.module({ imports: [scheduler], providers: [provider] });
     expect(fixture.logs.of('warn')).toEqual([expect.stringContaining(`[${warning}] `)]);
@@ -155,7 +155,7 @@ describeWithRedis('Warnings in a Nest application', () => {
     expect(await failedStartup({ imports })).toMatchObject({ warning: 'DUPLICATE_MODULE' });
   });
 
-  test.each(['before', 'after'])('an option that fails the startup closes an instance %s it', async (order) => {
+  test.each(['before', 'after'])('an instance that fails to start closes one imported %s it', async (order) => {
     const imports = inOrder(
       order,
       fixture.lockModule({ name: 'other' } as never),

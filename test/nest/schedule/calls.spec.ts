@@ -78,7 +78,7 @@ test.each([
   expect([ticks.length, warnings]).toEqual([1, ['TASK_CALL_DROPPED']]);
 });
 
-test('a startup hook that adds a job and calls a task keeps no other task from its retries', async () => {
+test('a startup hook that adds a job and calls a task does not stop other tasks from retrying', async () => {
   @Injectable()
   class Tasks {
     @Cron('0 0 1 1 *')
@@ -148,7 +148,7 @@ test('each tick still runs once with a scheduler that no longer exposes its jobs
   expect([ticks, warnings]).toEqual([[TICK], []]);
 });
 
-test('a tick that passes during a slow start counts as a call of the scheduler', async () => {
+test('a tick that passes during a slow start counts as a call from the scheduler', async () => {
   @Injectable()
   class Sessions {
     @Cron('0 2 * * *', { timeZone: 'UTC' })
@@ -179,7 +179,7 @@ test.each([
   [{ minHold: '1m' }, 29_000, 1],
   [{ wait: '5s' }, 29_000, 2],
   [{ minHold: '1m' }, 31_000, 0],
-] as const)('a @Timeout task with %j keeps trying for 30 s: an outage of %i ms', async (options, outageMs, runs) => {
+] as const)('a @Timeout task with %j retries for up to 30 s in a %i ms outage', async (options, outageMs, runs) => {
   @Injectable()
   class Startup {
     @Timeout(1_000)
@@ -234,7 +234,7 @@ describe('super.method() in an override with a name of its own', () => {
   test.each<[string, Provider]>([
     ['the base class', Batch],
     ['a subclass without an override', class extends Batch {}],
-  ])("takes the base's lock and logs a skip, if %s is a provider too", async (_, provider) => {
+  ])("acquires the base class's lock and logs a skip if %s is also a provider", async (_, provider) => {
     await start(provider, override('orders'));
     await jest.advanceTimersByTimeAsync(70_000);
     expect([ticks, warnings]).toEqual([['batch'], ['TASK_CALL_DROPPED']]);

@@ -50,7 +50,7 @@ describeWithRedis('guard', () => {
     expect(skipped).toEqual([{ key: 'scheduler:sum', template: 'scheduler:sum', code: 'LOCK_BUSY', tick }]);
   });
 
-  test("rethrows the work's error, and keeps the tick taken", async () => {
+  test("rethrows the work's error, and does not run the tick again", async () => {
     const locks = fixture.client();
     const failing = locks.guard('failing', async () => Promise.reject(new Error('the report broke')));
     const job = justNow();
@@ -147,7 +147,7 @@ describeWithRedis('guard', () => {
   test.each<[string, (locks: LockClient) => unknown, RegExp]>([
     ['a symbol as its name', (locks) => locks.guard(Symbol('x') as never, () => 1), /must be a string/],
     ['an empty name', (locks) => locks.guard('', () => 1), /must not be empty/],
-    ['a name with no room for the time', (locks) => locks.guard('x'.repeat(1_000), () => 1), /is 1035 bytes long/],
+    ['a name too long to append a tick', (locks) => locks.guard('x'.repeat(1_000), () => 1), /is 1035 bytes long/],
     ['no work', (locks) => locks.guard('x', {} as never), /the work must be a function/],
     ['a bad period', (locks) => locks.guard('x', () => 1, { every: 0 }), /"every"/],
     ['a bad option', (locks) => locks.guard('x', () => 1, { minHold: '5 parsecs' } as object), /"minHold"/],

@@ -201,7 +201,7 @@ describe('@CronLocked with catchUp and attempts', () => {
     }
   });
 
-  test('a job that fires while it is being created has its tick', async () => {
+  test('a job that fires while it is being created runs with the correct tick', async () => {
     jest.setSystemTime(TICK + 5);
     // `cron` fires at once if the tick passes while it computes the wait.
     const late = jest.spyOn(CronTime.prototype, 'getTimeout').mockReturnValueOnce(-5);
@@ -263,7 +263,7 @@ describe('@CronLocked with catchUp and attempts', () => {
     ).toThrow(/Valid options: (?!.*permits)/);
   });
 
-  test('subclasses that inherit one task catch it up once', async () => {
+  test('subclasses that inherit one task catch up a missed tick only once', async () => {
     @Injectable()
     class Credits extends Invoices {}
     await start([Invoices, Credits]);
@@ -273,7 +273,7 @@ describe('@CronLocked with catchUp and attempts', () => {
     expect(runs.map(({ attempt }) => attempt)).toEqual([1, 2]);
   });
 
-  test('a run that outlives its job is recorded, for long enough for a yearly task', async () => {
+  test('a run that outlives its job is recorded, and the record lasts long enough for a yearly task', async () => {
     const keep = jest.spyOn(store.answers, 'keep');
     const app = await start([]);
     const [locks, registry] = [app.get(LockService), app.get(SchedulerRegistry)];
@@ -287,7 +287,7 @@ describe('@CronLocked with catchUp and attempts', () => {
     expect(JSON.parse((await store.answers.read('scheduler:own')) ?? '{}').lastSuccess).toBeGreaterThanOrEqual(TICK);
   });
 
-  test.each([{}, { attempts: 2 }])('runTask from within the task finds it busy, with %j', async (options) => {
+  test.each([{}, { attempts: 2 }])('runTask inside the same task reports busy, with %j', async (options) => {
     const locks = (await start([])).get(LockService);
     const run = locks.guard('own', async () => runs.push(currentTask()) === 1 && locks.runTask('own'), options);
     expect(await advanceUntilSettled(run())).toEqual({ ran: false, reason: 'busy' });

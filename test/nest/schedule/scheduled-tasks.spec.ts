@@ -110,7 +110,7 @@ describeWithRedis('A scheduled task', () => {
     expect(Math.min(...gaps)).toBeGreaterThanOrEqual(PERIOD_MS * 0.9 - 1);
   });
 
-  test('counts a direct call as a tick that was due within the last minute, and runs it otherwise', async () => {
+  test('treats a direct call as the tick if one was due in the last minute, and otherwise just runs it', async () => {
     let runs = 0;
     @Injectable()
     class Jobs {

@@ -111,7 +111,7 @@ describeWithRedis('A task that can never run', () => {
   test.each([
     ['intervals', Interval],
     ['timeouts', Timeout],
-  ])('is logged only if its %s are on', async (kind, Timer) => {
+  ])('is logged only if ScheduleModule has %s enabled', async (kind, Timer) => {
     class Timed {
       @Timer(3_600_000)
       @CronLocked('report', { minHold: '10m' })
@@ -127,7 +127,7 @@ describeWithRedis('A task that can never run', () => {
     }
   });
 
-  test('is logged if Nest did not build its provider, unless that has the service or is a stub', async () => {
+  test('is logged if Nest did not build its provider, unless the provider uses attachLocks or is a stub', async () => {
     const Reports = reports();
     await start([{ provide: Reports, useValue: Object.assign(new Reports(), { write: async () => {} }) }]);
     await start([

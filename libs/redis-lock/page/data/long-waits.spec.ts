@@ -40,7 +40,7 @@ describe('Long waits', () => {
     expect(hasLongWaits(row, NOW)).toBe(expected);
   });
 
-  test('list first the lock that costs its callers the most time', () => {
+  test('are sorted by how much time each lock costs its callers', () => {
     const rows = [lock('nightly', 600_000, 1, 300_000), lock('fine', 10, 3, 5), lock('stuck', 240_000, 50, 4_000)];
     expect(findLongWaits(rows, NOW).map(({ key }) => key)).toEqual(['stuck', 'nightly']);
   });

@@ -38,7 +38,7 @@ describe('PageState', () => {
     expect([...state.locks.keys()]).toEqual(['d']);
   });
 
-  test('knows all locks only once the server says so, or a server of an earlier release has sent a list', () => {
+  test('treats the lock list as complete only if the server says so, or an older server sends a list', () => {
     const state = new PageState();
     const locks = { all: true, changed: [], gone: [], more: false };
     const frames = [{}, { locks, listing: 'partial' }, { listing: 'failed' }, {}, { locks }] as const;

@@ -2,9 +2,12 @@ import { describe, expect, test } from '@jest/globals';
 import { hrefOf, hrefOfFilter, hrefOfLock, readRoute } from './route.js';
 
 describe('route', () => {
-  test.each(['order:7', 'a/b?c=d#e%20%zz&f', '订单:7', 'new\nline', '?filter=x'])('leads to the lock %j', (key) => {
-    expect(readRoute(hrefOfLock(key))).toEqual({ view: 'lock', key, filter: '' });
-  });
+  test.each(['order:7', 'a/b?c=d#e%20%zz&f', '订单:7', 'new\nline', '?filter=x'])(
+    'round-trips a link to the lock %j',
+    (key) => {
+      expect(readRoute(hrefOfLock(key))).toEqual({ view: 'lock', key, filter: '' });
+    },
+  );
 
   test('keeps the filter of the locks', () => {
     expect(readRoute(hrefOfFilter('order: 7&8'))).toEqual({ view: 'locks', filter: 'order: 7&8' });
@@ -14,7 +17,7 @@ describe('route', () => {
     expect(readRoute(hrefOfFilter('a/b?', 'tasks'))).toEqual({ view: 'tasks', filter: 'a/b?' });
   });
 
-  test.each(['locks', 'activity', 'processes', 'tasks'] as const)('leads to %s', (view) => {
+  test.each(['locks', 'activity', 'processes', 'tasks'] as const)('round-trips a link to the %s view', (view) => {
     expect(readRoute(hrefOf(view)).view).toBe(view);
   });
 

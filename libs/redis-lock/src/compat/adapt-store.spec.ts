@@ -40,13 +40,13 @@ describe.each(['lacks', 'unsupported'])('A store with `%s`', (name) => {
     expect(() => fixture.client({ store: without('fair'), fair: true })).toThrow('"fair"');
   });
 
-  test('gives out no fencing token without fencing', async () => {
+  test('throws on reading fencingToken if the store lacks fencing', async () => {
     const lock = await fixture.client({ store: without('fencing') }).client.acquire('order');
     expect(() => lock.fencingToken).toThrow(expect.objectContaining(argumentError));
   });
 });
 
-test('`lacks` and `unsupported` add up', () => {
+test('`lacks` and `unsupported` are merged', () => {
   const store = Object.assign(fixture.store, { lacks: ['fair'], unsupported: ['replicas'] } as const);
   expect(adaptStore(store).unsupported).toEqual(['fair', 'replicas']);
 });
@@ -79,7 +79,7 @@ describe.each(['number', 'function'])('`nodes` as a %s', (form) => {
     }
   }
 
-  test('counts the servers of a lock, including those that follow later', async () => {
+  test('counts the servers of a lock, including those that grant it later', async () => {
     const store = new Replicated();
     const lock = await fixture.client({ store }).client.acquire('order');
     expect(lock.nodes).toBe(3);
@@ -91,7 +91,7 @@ describe.each(['number', 'function'])('`nodes` as a %s', (form) => {
     expect(joined.nodes).toBe(4);
   });
 
-  test('counts those of a successor', async () => {
+  test("counts the servers of a successor's lock", async () => {
     const store = adaptStore(new Replicated());
     await store.acquire({ ...command, member: 'a#1' });
     const successor = { member: 'a#2', leaseMs: 30_000 };
@@ -142,7 +142,7 @@ test('a plain MemoryLockStore is used directly, but not a proxy of one', () => {
   expect(adaptStore(new Proxy<MemoryLockStore>(fixture.store, { get })).unsupported).toEqual(['fair']);
 });
 
-test('a LockUnavailableError from another copy of the library keeps its meaning', async () => {
+test('a LockUnavailableError from another copy of the library is converted, and keeps its fields', async () => {
   await jest.isolateModulesAsync(async () => {
     const copy = await import('../shared/lock.errors.js');
     const theirs = new copy.LockUnavailableError('order', 'denied', { retryable: false, mayHaveRun: false });

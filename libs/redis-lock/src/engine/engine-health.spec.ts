@@ -11,7 +11,7 @@ describe('The health of a client', () => {
     return (client as unknown as { engine: { health: EngineHealth } }).engine.health;
   }
 
-  test('depends only on a reply if the store has no health check', async () => {
+  test('is up whenever the store replies, if the store has no health check', async () => {
     const { client, link } = fixture.client();
     expect(await client.health()).toEqual({ status: 'up', roundTripMs: expect.any(Number), problems: [] });
     link.inspect = never;

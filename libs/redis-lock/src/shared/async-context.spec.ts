@@ -15,7 +15,7 @@ test("an entered context lasts for the caller's work, but doesn't reach the next
   expect(socket.runInAsyncScope(() => asyncContext.getStore())).toBeUndefined();
 });
 
-test('background work leaves its caller a context that a tracer keeps with async hooks', () => {
+test("background work preserves the caller's context in a tracer that uses async hooks", () => {
   const manager = new AsyncHooksContextManager().enable();
   const own = ROOT_CONTEXT.setValue(Symbol('request'), 7);
   const after = manager.with(own, () => {

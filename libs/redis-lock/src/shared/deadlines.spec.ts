@@ -41,7 +41,7 @@ describe('Deadlines', () => {
     expect(calls).toEqual(['last']);
   });
 
-  test('share one timer per length, which ends by itself', () => {
+  test('share one timer per duration, and that timer stops by itself', () => {
     const deadlines = new Deadlines();
     for (let n = 0; n < 1_000; n++) deadlines.schedule(50, () => undefined).cancel();
     expect(jest.getTimerCount()).toBe(1);

@@ -168,7 +168,7 @@ describeWithRedis('A locked method', () => {
     ['onBusy', { onBusy: 'wait' }, /"onBusy" must be .*\(got 'wait'\)/],
     ['returns', { returns: 'stream' }, /"returns" must be .*\(got 'stream'\)/],
     ['a signal', { signal: AbortSignal.abort() }, /"signal".*use LockService/],
-    ['no object', 5 as never, /must be an object/],
+    ['a non-object', 5 as never, /must be an object/],
   ])('rejects an invalid option by name when the class is defined: %s', (_what, options, message) => {
     const error = thrownBy(() => Locked('x', options)({}, 'x', { value: async () => undefined }));
     expect(error).toBeInstanceOf(LockArgumentError);

@@ -22,7 +22,7 @@ test('includes the date in a time unless it is today', () => {
   expect(clockText(noon, new Date(2026, 6, 10).getTime())).toBe('2026-07-09 12:04:05');
 });
 
-test('reads back each time that it prints, and leaves other texts alone', () => {
+test('parses each time that it prints, and leaves other text unchanged', () => {
   const now = Date.UTC(2026, 6, 9);
   for (let at = Date.UTC(2026, 0); at < Date.UTC(2027, 0); at += 3_600_000) {
     expect(Date.parse(fromClockText(clockText(at, now), now) ?? '')).toBe(at);

@@ -86,7 +86,7 @@ describe('KeyTemplate', () => {
   });
 
   test.each([undefined, null, '', ' ', '\n'])(
-    'gives all callers without a value one lock if the placeholder has "?": %j',
+    'lets all callers without a value share one lock if the placeholder has "?": %j',
     (id) => {
       expect(fill('order:<id?>:<0>', { id, 0: 5 })).toBe('order::5');
       expect(fill('order:<id?:int>:<0>', { id, 0: 5 })).toBe('order::5');
@@ -95,7 +95,7 @@ describe('KeyTemplate', () => {
     },
   );
 
-  test('treats a value the same with "?", and still rejects an invalid one', () => {
+  test('"?" does not change how a given value is filled in or validated', () => {
     expect(fill('order:<id?>:<other?>', { id: 'a:b', other: ' c' })).toBe('order:a%3Ab: c');
     expect(fill('order:<id?:int>', { id: '9' })).toBe('order:9');
     for (const id of ['09', 2 ** 53]) expect(() => fill('order:<id?:int>', { id })).toThrow('<id?:int>');

@@ -22,7 +22,7 @@ test.each([UUID.replaceAll('-', ''), `${UUID}\n`, `{${UUID}}`, 7])(':uuid reject
 });
 
 test.each(['ObjectId', 'ObjectID'])(
-  'an %s is the same key as its hex digits, unlike JSON that imitates one',
+  'an %s gives the same key as its hex digits, but a JSON imitation is rejected',
   (type) => {
     const id = { _bsontype: type, toHexString: () => HEX };
     expect([fill('k:<id>', id), lockKey`k:${id}`.text]).toEqual([`k:${HEX}`, `k:${HEX}`]);
@@ -30,7 +30,7 @@ test.each(['ObjectId', 'ObjectID'])(
   },
 );
 
-test('a plain key in a namespace is labelled without its ids, and with the whole namespace', () => {
+test('the label of a plain key drops its ids, but keeps the whole namespace', () => {
   expect(LockKey.of('order:7').within('shop:2').label).toBe('shop:2:order:<>');
   expect(lockKey`v:1:${'ann'}`.within('shop').label).toBe('shop:v:1:<>');
 });
@@ -43,11 +43,11 @@ test.each(['', ':int', ':uuid', ':lower'])(
   },
 );
 
-test('keys beyond the limit are not validated', () => {
+test('too many keys are rejected without validating those beyond the limit', () => {
   const keys = Array.from({ length: 251 }, (_, index) => `k:${index}`);
   expect(() => LockKey.allOf([...keys, ''])).toThrow('Cannot lock 252 keys');
 });
 
-test('the error for no keys names the option for that', () => {
+test('the error for an empty list of keys suggests the option "when"', () => {
   expect(() => LockKey.allOf([])).toThrow('set the option "when"');
 });

@@ -40,7 +40,7 @@ describe('coalesce', () => {
   const fixture = MemoryFixture.use();
 
   describe("'running'", () => {
-    test('keeps nothing of a caller that has left a run that hangs', async () => {
+    test('keeps no reference to a caller that has left a hanging run', async () => {
       const { client } = fixture.client();
       const end = deferred();
       const leading = client.run('order', async () => end.promise, RUNNING);
@@ -78,7 +78,7 @@ describe('coalesce', () => {
       },
     );
 
-    test("a run that has released its lock early takes no callers, so it doesn't wait for itself", async () => {
+    test("lets no caller join a run that released its lock early, so the run can't wait for itself", async () => {
       const { client } = fixture.client();
       const retry = async (lock: LockHandle): Promise<string> => {
         await lock.release();
@@ -139,7 +139,7 @@ describe('coalesce', () => {
       expect(calls).toEqual([{ value: 'b' }, failed('LOCK_TIMEOUT')]);
     });
 
-    test("is busy for a single attempt during a run, which 'running' joins", async () => {
+    test("reports busy to tryRun during a run, whereas 'running' joins the run", async () => {
       const { run, tryRun } = callsOf(fixture.client().client);
       run('a', NEXT);
       await fixture.pass(10);
@@ -162,7 +162,7 @@ describe('coalesce', () => {
   });
 
   describe('each caller', () => {
-    test('has its own wait and signal, and the run goes on for the others in their place in the queue', async () => {
+    test('has its own wait and signal, and the other callers keep their place in the queue when it leaves', async () => {
       const theirs = await fixture.heldElsewhere('order');
       const { client } = fixture.client();
       const refused = recordEvents(client, 'refused');
@@ -209,7 +209,7 @@ describe('coalesce', () => {
       expect([calls[0], calls[2]]).toEqual([{ value: 'a' }, { value: 'a' }]);
     });
 
-    test.each([0, 1_000])('can drop a pending run by being the last to leave, with a wait of %d', async (wait) => {
+    test.each([0, 1_000])('cancels a pending run if it is the last to leave, with a wait of %d', async (wait) => {
       const { ran, run } = callsOf(fixture.client().client);
       const leaving = new AbortController();
       const calls = ['a', 'b'].map((name) => run(name, { ...NEXT, wait, minHold: '1m', signal: leaving.signal }));
@@ -219,7 +219,7 @@ describe('coalesce', () => {
       await fixture.expectFree();
     });
 
-    test('gives up the place in the queue if it was the last one', async () => {
+    test('gives up the place in the queue if it is the last to leave', async () => {
       await fixture.heldElsewhere('order');
       const leaving = new AbortController();
       callsOf(fixture.client().client).run('a', { ...NEXT, wait: Infinity, signal: leaving.signal });
@@ -230,7 +230,7 @@ describe('coalesce', () => {
       expect(await fixture.store.inspect('order')).toMatchObject({ queued: 0 });
     });
 
-    test('that makes one attempt gets the error of a current attempt, not an earlier one', async () => {
+    test('gets the error of a current attempt, not an earlier one, with wait: 0', async () => {
       await fixture.heldElsewhere('order');
       const { run } = callsOf(fixture.client().client);
       run('a', RUNNING);
@@ -266,7 +266,7 @@ describe('coalesce', () => {
     test.each([
       [RUNNING, 'a'],
       [NEXT, 'b'],
-    ])('of a run with %j is that of the call whose work it does, locks included', async (options, expected) => {
+    ])('of a run with %j comes from the caller whose work runs, locks included', async (options, expected) => {
       const { client } = fixture.client();
       const theirs = await fixture.heldElsewhere('order');
       const request = new AsyncLocalStorage<string>();
@@ -341,7 +341,7 @@ describe('coalesce', () => {
     ];
 
     describe.each([RUNNING, NEXT])('with %j', (mode) => {
-      test.each(endings)('rejects those that only joined it at once: %s', async (reason, own, end) => {
+      test.each(endings)('immediately rejects the callers that only joined it: %s', async (reason, own, end) => {
         const { client } = fixture.client();
         const hung = deferred<string>();
         const options = { ...mode, ...own, wait: '1s' } as const;
@@ -372,7 +372,7 @@ describe('coalesce', () => {
       expect(calls).toEqual([{ value: 'a' }, { value: 'a' }, failed('LOCK_LOST')]);
     });
 
-    test('gives all callers the result in the error, if only the release finds the loss', async () => {
+    test('gives all callers an error with the result if the loss is only detected on release', async () => {
       const { client, link } = fixture.client();
       link.release = async () => ({ status: 'lost' });
       const { run } = callsOf(client);
@@ -426,7 +426,7 @@ describe('coalesce', () => {
       expect(link.acquires).toEqual([]);
     });
 
-    test('but not as undefined', async () => {
+    test('unless it is undefined', async () => {
       const { client } = fixture.client();
       expect(await advanceUntilSettled(client.run('a', () => 1, { coalesce: undefined }))).toBe(1);
     });

@@ -45,7 +45,7 @@ describe('Several keys', () => {
     expect(await free('a', 'b', 'c')).toEqual([true, true, true]);
   });
 
-  test('are kept up to the busy key after three releases, and their fixed leases start with the last grant', async () => {
+  test('stay held up to the busy key after three releases, and their fixed leases start with the last grant', async () => {
     const { client: other } = fixture.client();
     const { client } = fixture.client();
     let theirs = await other.acquire('c', { ttl: '1h' });

@@ -18,7 +18,7 @@ async function runTask(members: { canSplitVote?: boolean }, heldReplies: number)
 }
 
 describe('A scheduled task that finds its lock busy', () => {
-  test("retries on a store without fair that doesn't set canSplitVote", async () => {
+  test('retries if the store neither supports fair nor sets canSplitVote', async () => {
     expect(await runTask({}, 1)).toStrictEqual({ value: 'ran', acquires: 2, inspects: 1 });
   });
 

@@ -40,7 +40,7 @@ describe('TaskPoller', () => {
   test.each([
     [1, { reads: 600, scans: 2 }],
     [2, { reads: 300, scans: 1 }],
-  ])('reads 1,000 tasks at once, and then its share of 10 a second with %i servers', async (servers, aMinute) => {
+  ])('reads 1,000 tasks at once, then splits 10 reads a second among %i servers', async (servers, aMinute) => {
     const { store, watch, keepOpen } = setUp(1_000, servers);
     expect(watch.isLoading).toBe(true);
     await keepOpen(1);
@@ -57,7 +57,7 @@ describe('TaskPoller', () => {
     expect(store.scans).toBe(1);
   });
 
-  test('reads a task out of turn when its tick has come', async () => {
+  test('reads a task early when its tick is due', async () => {
     const { store, watch, keepOpen } = setUp(1_000);
     const tick = Date.now() + 3_000;
     store.tasks.set('task-999', { nextTick: tick });
@@ -67,7 +67,7 @@ describe('TaskPoller', () => {
     expect(watch.rows.get('scheduler:task-999')).toMatchObject({ nextTick: tick + 60_000 });
   });
 
-  test('reaches an idle task however many others are running', async () => {
+  test('still polls an idle task, however many others are running', async () => {
     const { store, watch, keepOpen } = setUp(1_000);
     for (let n = 0; n < 999; n++) store.tasks.set(`task-${n}`, { runs: [{ at: 1, failed: false, host: 'a', pid: 1 }] });
     await keepOpen(1);
@@ -87,7 +87,7 @@ describe('TaskPoller', () => {
     expect([[...watch.rows.keys()], store.scans]).toEqual([['scheduler:new'], 1]);
   });
 
-  test('starts over after a long time without a page, but not when a page reconnects', async () => {
+  test('starts over after a long time with no page open, but not when a page reconnects', async () => {
     const { store, keepOpen } = setUp(100);
     await keepOpen(1);
     jest.advanceTimersByTime(3_000);

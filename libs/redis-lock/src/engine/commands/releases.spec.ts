@@ -55,7 +55,7 @@ test('stop() during an attempt prevents the next backoff', async () => {
 test.each([
   [32, 'got no reply', true],
   [1_000, 'were never sent', false],
-])('resends %d of 1,000 releases that %s at a time, until their leases end', async (count, _, mayHaveRun) => {
+])('resends %d at a time of 1,000 releases that %s, until their leases end', async (count, _, mayHaveRun) => {
   jest.useFakeTimers();
   try {
     const { releases, attempts } = unreachableStore(100, mayHaveRun);

@@ -29,7 +29,7 @@ describe('A holder hands its lock over to the next caller of its process, withou
   test.each([
     [49, 0],
     [50, 1],
-  ])('%d ms after acquiring it, with %d releases in the store', async (ms, releases) => {
+  ])('only within a time limit: a release after %d ms sends %d releases to the store', async (ms, releases) => {
     const { client, link } = fixture.client();
     const first = await client.acquire(key);
     const got = fixture.queue(client, key, times(1));
@@ -42,7 +42,7 @@ describe('A holder hands its lock over to the next caller of its process, withou
   test.each([
     [20, 0],
     [25, 1],
-  ])('%d ms into a lease of 50 ms, with %d releases in the store', async (ms, releases) => {
+  ])('only early in a 50 ms lease: a release after %d ms sends %d releases to the store', async (ms, releases) => {
     const { client, link } = fixture.client();
     const first = await client.acquire(key, { ttl: 50 });
     const got = fixture.queue(client, key, times(1, { ttl: 50 }));

@@ -53,7 +53,7 @@ describe('A held lock', () => {
       await fixture.expectFree();
     });
 
-    test('for the limit that came first, if both the lease and maxHold expire during a pause', async () => {
+    test('with the earlier limit as the reason, if both the lease and maxHold expire during a pause', async () => {
       const { client } = fixture.client();
       const [long, short] = [
         await client.acquire('long', { ttl: '10s', maxHold: '5s' }),
@@ -141,7 +141,7 @@ describe('A held lock', () => {
       await fixture.expectFree();
     });
 
-    test('as unknown when the store does not reply within commandTimeout, and is freed once it replies again', async () => {
+    test('with the result "unknown" after commandTimeout, and is freed once the store replies again', async () => {
       const { client, link } = fixture.client({ commandTimeout: 500 });
       const lock = await client.acquire(key);
       link.faults.lostCommands = Infinity;
@@ -155,7 +155,7 @@ describe('A held lock', () => {
       await fixture.expectFree();
     });
 
-    test('as lost when the lease has already expired', async () => {
+    test('with the result "lost" when the lease has already expired', async () => {
       const { client, link } = fixture.client();
       const lock = await client.acquire(key, { ttl: 100, renew: false });
       await fixture.pass(150);
@@ -191,7 +191,7 @@ describe('A held lock', () => {
     expect(drained.value).toBe('drained');
   });
 
-  test('can finish within the shutdown drain, after which it is lost and free for others', async () => {
+  test('stays held during the shutdown drain, and is lost and freed when the drain times out', async () => {
     const { client } = fixture.client({ shutdown: { drain: '10s' } });
     const [quick, slow] = [await client.acquire('quick'), await client.acquire('slow')];
     const drained = outcomeOf(client.drain());

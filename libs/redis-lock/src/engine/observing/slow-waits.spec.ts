@@ -24,7 +24,7 @@ describe('Locks that are slow to acquire', () => {
     expect(fixture.warnings.at(-1)).toContain(' There was 1 more since the last warning. ');
   });
 
-  test('are logged from the threshold in "slowWait"', async () => {
+  test('are logged once the wait reaches the "slowWait" threshold', async () => {
     const theirs = await fixture.heldElsewhere('a');
     const { client } = fixture.client({ slowWait: 500 });
     const withoutThreshold = fixture.client({ slowWait: Infinity }).client;

@@ -61,7 +61,7 @@ describe('A contender that receives a grant', () => {
     expect(caller.value?.held).toBe(true);
   });
 
-  test('ignores a grant that is older than the work whose cooldown keeps the key locked', async () => {
+  test('ignores a stale grant while the key is in its cooldown', async () => {
     const theirs = await fixture.client().client.acquire(key, { minHold: '1m' });
     const { client, link } = fixture.client();
     const caller = outcomeOf(client.acquire(key, { wait: '1h' }));
@@ -75,7 +75,7 @@ describe('A contender that receives a grant', () => {
     expect([caller.value, link.renewals]).toEqual([undefined, []]);
   });
 
-  test('confirms the grant for the length of a longer minHold', async () => {
+  test('confirms the grant with a lease of minHold if that exceeds the ttl', async () => {
     const theirs = await fixture.heldElsewhere(key);
     const { client, link } = fixture.client();
     const caller = outcomeOf(client.acquire(key, { ttl: '5s', minHold: '1m', wait: '1h' }));
@@ -86,7 +86,7 @@ describe('A contender that receives a grant', () => {
     expect(caller.value?.remaining).toBeGreaterThan(59_000);
   });
 
-  test('releases the member of the grant if the store does not reply to the confirmation', async () => {
+  test('sends a release for the granted member if the confirmation gets no reply', async () => {
     const { theirs, link, caller } = await fixture.waiting(key);
     const { member } = link;
     link.faults.lostGrants = 1;
@@ -109,7 +109,7 @@ describe('A contender that receives a grant', () => {
     expect(caller.value?.held).toBe(true);
   });
 
-  test('loses its lock if the grant has a later token', async () => {
+  test('loses the lock that it already holds if the grant has a later token', async () => {
     const { theirs, link, caller } = await fixture.waiting(key);
     await theirs.release();
     await fixture.pass(1);

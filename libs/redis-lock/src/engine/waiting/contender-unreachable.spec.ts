@@ -25,7 +25,7 @@ test('A caller gets the cause that an unreachable store reports at the last mome
   await client.close();
 });
 
-test('A single attempt behind a background release without a reply gives up within four command timeouts', async () => {
+test('A single attempt gives up within four command timeouts if a background release ahead of it hangs', async () => {
   const store = new MemoryLockStore();
   const client = createLockClient({ store, commandTimeout: 300, release: 'background', shutdown: { drain: 0 } });
   const never = async (): Promise<never> => new Promise(() => undefined);
@@ -55,7 +55,7 @@ class SlowStore extends MemoryLockStore {
   }
 }
 
-test('The store does not count as unreachable if a caller waited locally and its deadline passes during its first attempt', async () => {
+test('A caller that waited locally gets a timeout, not an unreachable store, if its wait ends during its first attempt', async () => {
   const store = new SlowStore();
   const client = createLockClient({ store });
   const lock = await client.acquire('order', { minHold: 1 });

@@ -20,7 +20,7 @@ describe('A contender', () => {
       await fixture.expectFree();
     });
 
-    test('leaves the queue again after its caller has gone, since the command may have run after the first release', async () => {
+    test('sends a second release after its caller has gone, since the acquire may have run after the first', async () => {
       const { client, link } = fixture.client();
       link.next('acquire', async (carryOut) => sleep(500).then(carryOut));
       const caller = outcomeOf(client.acquire(key, { wait: 200 }));
@@ -56,7 +56,7 @@ describe('A contender', () => {
     test.each<[string, AcquireReply]>([
       ['that it acquired the lock again', { ...LATER, status: 'acquired' }],
       ['that another holder has it now', OTHERS],
-    ])('loses its lock when the late reply is %s', async (_, reply) => {
+    ])('loses its lock when the late reply says %s', async (_, reply) => {
       const { client, link } = fixture.client();
       link.next('acquire', async () => sleep(3_000).then(() => reply));
       const caller = outcomeOf(client.acquire(key));

@@ -46,7 +46,7 @@ describe('The inbox of a client', () => {
     expect(link.acquires.map((each) => each.key)).toEqual(keys);
   });
 
-  test('is reopened if the store does not see it, and if that fails, attempts set "unseen" to keep their place', async () => {
+  test('is reopened if the store does not see it; if it stays unseen, attempts set "unseen" to keep their place', async () => {
     const { client, link } = fixture.client();
     const unseen = async (carryOut: () => Promise<AcquireReply>): Promise<AcquireReply> => {
       const reply = await carryOut();
@@ -74,7 +74,7 @@ describe('The inbox of a client', () => {
     }
   });
 
-  test('makes waiters leave the queue and poll once it is no longer allowed', async () => {
+  test('makes waiters leave the queue and poll once subscribing is forbidden', async () => {
     const { client, link } = fixture.client();
     await wait(client, key);
     expect(await fixture.store.inspect(key)).toMatchObject({ queued: 1 });
@@ -83,7 +83,7 @@ describe('The inbox of a client', () => {
     expect(await fixture.store.inspect(key)).toMatchObject({ queued: 0 });
   });
 
-  test('makes waiters poll with growing delays instead of queuing if it is never allowed', async () => {
+  test('makes waiters poll with backoff instead of queuing if subscribing is always forbidden', async () => {
     const theirs = await fixture.client().client.acquire(key, { ttl: '1h' });
     const { client, link } = fixture.client({ backoff: { initial: 100, max: 400 } });
     link.forbid();

@@ -92,7 +92,7 @@ describe('The callers of one process that want one key', () => {
       expect(order).toEqual(['a', 'b', 'c', 'd']);
     });
 
-    test("deliver the second caller's grant even if the first holds the lock for longer than an idle queue lives", async () => {
+    test("deliver the second caller's grant even if the first holds the lock beyond an idle queue's expiry", async () => {
       await fixture.store.acquire({ key, member: 'dead#1', leaseMs: 1_000, withinMs: 1_000 });
       const { client } = fixture.client();
       const got = fixture.queue(client, key, [fair, fair]);

@@ -78,7 +78,7 @@ describe('The callers of one process that want a share of a lock', () => {
       await fixture.expectFree(key);
     });
 
-    test('do not admit readers with them that request a different lease', async () => {
+    test('do not share a hold among readers that request different leases', async () => {
       const theirs = await fixture.client().client.acquire(key, write);
       const { client } = fixture.client();
       const [short, long] = [callers(client, 2, { ...read, ttl: '10s' }), callers(client, 2, { ...read, ttl: '1m' })];

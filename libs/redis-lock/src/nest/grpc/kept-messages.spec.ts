@@ -16,7 +16,7 @@ function running(place: KeptMessages['place']) {
   return { source, report, got, subscribe };
 }
 
-test('gives an async handler its messages after 1 s, and their end when it has resolved', async () => {
+test('delivers messages to an async handler after 1 s, and completes the stream once the handler resolves', async () => {
   const { source, report, got, subscribe } = running('handler');
   source.next({ n: 1 });
   source.complete();
@@ -39,7 +39,7 @@ test('does not delay a service that has missed nothing while it waited for its l
   expect(got).toEqual([{ n: 1 }]);
 });
 
-test('does not repeat what arrived before a running service subscribed, when Nest replays it', async () => {
+test('does not duplicate a message that arrived before a running service subscribed, when Nest replays it', async () => {
   const { source, report, got, subscribe } = running('async service');
   const row = { n: 1 };
   source.next(row);
@@ -54,7 +54,7 @@ test('does not repeat what arrived before a running service subscribed, when Nes
 test.each([
   [100, 100],
   [101, 0],
-])('of %d messages that nobody reads 2 s after the method, keeps %d', async (sent, kept) => {
+])('if %d unread messages arrive 2 s after the method returns, keeps %d', async (sent, kept) => {
   const { source, report, got, subscribe } = running('interceptor');
   report('returned');
   await jest.advanceTimersByTimeAsync(2_000);

@@ -61,7 +61,7 @@ describe('MemoryLockStore', () => {
     },
   );
 
-  test('issues rationed tokens, under which a client does not hand over locally', async () => {
+  test('issues rationed tokens, which prevent local hand-overs', async () => {
     const locks = createLockClient({ store });
     await locks.run('other', () => undefined);
     jest.setSystemTime(Date.now() - 1_000);

@@ -27,12 +27,12 @@ function merged(...servers: ServerDescription[]): object {
 }
 
 describe('mergeDescriptions with three servers', () => {
-  test('lists a member as waiting if it holds only the one server that missed the lock', () => {
+  test('lists a member as waiting if it holds the lock only on the server that the holder missed', () => {
     const description = merged(heldBy('a', ['b']), heldBy('a', ['b']), heldBy('b'));
     expect(description).toEqual({ holders: [['a', 2]], waiters: ['b'], queued: 1 });
   });
 
-  test('does not list a holder as waiting although one server still does', () => {
+  test('does not list a holder as waiting even if one server still has it queued', () => {
     expect(merged(heldBy('b'), heldBy('b'), heldBy('a', ['b']))).toEqual({
       holders: [['b', 2]],
       waiters: [],

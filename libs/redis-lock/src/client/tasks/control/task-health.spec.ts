@@ -24,7 +24,7 @@ describe('The health of a task', () => {
     ['a failure during the next run', { runs: [running(3), failed(2), ok(1)] }, 'failed', 2],
     ['a failure before a good tick', { runs: [ok(3), failed(2)] }, 'ok'],
     ['a failure before a run without a tick', { runs: [noTick(ok(3)), failed(2)] }, 'failed', 2],
-    ['a failure that has left the runs', { runs: [noTick(ok(3))], lastFailure: failed(2) }, 'failed', 2],
+    ['a failure that is no longer in the list of runs', { runs: [noTick(ok(3))], lastFailure: failed(2) }, 'failed', 2],
     ['a failure before the rerun of another tick', { runs: [ok(1), failed(2)] }, 'failed', 2],
     ['a failure that was rerun', { runs: [ok(2), failed(2)], lastFailure: failed(2) }, 'ok'],
     ['a failed run without a tick, after a good tick', { runs: [noTick(failed(3)), ok(2)] }, 'ok'],
@@ -43,13 +43,13 @@ describe('The health of a task', () => {
     expect(assessTask(task)).toMatchObject({ state, tickToRerun });
   });
 
-  test('offers each failed or missed tick once, unless it has been repeated or is running', () => {
+  test('lists each failed or missed tick once, unless it was rerun or is running', () => {
     const runs = [running(6), failed(6), ok(5), failed(5), failed(4), failed(4), noTick(failed(3))];
     expect(assessTask({ runs, lastFailure: failed(6), missed: missed(7) }).undoneTicks).toEqual([7, 4]);
     expect(assessTask({ runs: [ok(9)], lastFailure: failed(1) }).undoneTicks).toEqual([1]);
   });
 
-  test('lets newer runs overrule what was late', () => {
+  test('is no longer overdue or overrunning once there is a newer run', () => {
     expect(assessTask({ runs: [ok(5)] }, { overdueSince: 5 }).state).toBe('ok');
     expect(assessTask({ runs: [running(6), ok(1)] }, { overrunSince: 5 }).state).toBe('running');
   });
@@ -68,14 +68,14 @@ describe('The health of a task', () => {
     ['a job that stopped before its node did', { declared: cron }, { stoppedAt: 2 }, { overdueSince: HOUR }],
     ['a tick behind a retry', { declared: cron, open: { tick: 1, attempt: 1, retryAt: 4 * HOUR } }, {}, {}],
     ['a retry', { open: { tick: 1, attempt: 1, retryAt: 9 } }, {}, { overdueSince: 9 }],
-    ['a date that has passed', { declared: once }, {}, { overdueSince: HOUR }],
-    ['a date that has run', { declared: once, tick: HOUR }, {}, {}],
-    ['a date that was paused', { declared: once }, { pauses: pauses(2 * HOUR) }, {}],
+    ['a one-off date that has passed', { declared: once }, {}, { overdueSince: HOUR }],
+    ['a one-off date that has run', { declared: once, tick: HOUR }, {}, {}],
+    ['a one-off date during a pause', { declared: once }, { pauses: pauses(2 * HOUR) }, {}],
     ['an interval within two periods', { declared: every(HOUR), runs: [ok(1.5 * HOUR)] }, {}, {}],
-    ['an interval after them', { declared: every(HOUR), runs: [ok(9)] }, {}, { overdueSince: 2 * HOUR + 10 }],
+    ['an interval after two periods', { declared: every(HOUR), runs: [ok(9)] }, {}, { overdueSince: 2 * HOUR + 10 }],
     ['a long run of an interval', { declared: every(HOUR), runs: [running(9)] }, {}, { overrunSince: HOUR + 9 }],
     [
-      'a long run, while nodes move the next tick on',
+      'a long run, while nodes advance nextTick',
       { declared: cron, runs: [running(1)] },
       { declared: { ...cron, at: 3 * HOUR, nextTick: 4 * HOUR } },
       { overrunSince: HOUR },

@@ -36,7 +36,7 @@ function clockChanges(timeZone: string): { at: number; hour: number }[] {
 describe('around a clock change', () => {
   afterEach(() => void jest.restoreAllMocks());
 
-  it.each(ZONES)('every time at which cron fires in %s is a tick, or known to be none', (zone) => {
+  it.each(ZONES)('classifies each firing in %s as a tick or a DST extra', (zone) => {
     // cron resolves an ambiguous local time by the current time.
     const clock = jest.spyOn(Date, 'now');
     const changes = clockChanges(zone);
@@ -73,7 +73,7 @@ describe('around a clock change', () => {
     );
   });
 
-  it.each(ZONES)('a daily task in %s has one tick in each of those nights, whenever its nodes have started', (zone) => {
+  it.each(ZONES)('a daily task in %s has exactly one tick that night, no matter when its nodes started', (zone) => {
     const clock = jest.spyOn(Date, 'now');
     const format = new Intl.DateTimeFormat('en-GB', { timeZone: zone, timeStyle: 'short' });
     for (const change of clockChanges(zone)) {
@@ -95,13 +95,13 @@ describe('around a clock change', () => {
     }
   });
 
-  it("a run that starts just after Troll's clocks have gone back by two hours has its tick", () => {
+  it('finds the tick of a run that starts just after clocks in Antarctica/Troll go back two hours', () => {
     const tick = Date.parse('2025-10-26T02:59:59+02:00');
     jest.spyOn(Date, 'now').mockReturnValue(tick + 1_500);
     expect(Schedule.of(new CronTime('59 59 2 * * *', 'Antarctica/Troll')).recent(tick + 1_500)).toBe(tick);
   });
 
-  it('a skipped 02:30 in Sydney has its tick at 03:30, for one minute', () => {
+  it('a skipped 02:30 in Sydney becomes a tick at 03:30, which stays current for one minute', () => {
     const schedule = Schedule.of(new CronTime('30 2 * * *', 'Australia/Sydney'));
     const tick = Date.parse('2025-10-05T03:30:00+11:00');
     expect([schedule.recent(tick), schedule.periodAfter(tick)]).toEqual([tick, 23 * HOUR]);

@@ -20,14 +20,14 @@ describe('the tick of a call', () => {
     ['* * * * *', 'nearly a minute late', '2026-05-04T10:00:59.900Z', '2026-05-04T10:00:00.000Z', MINUTE],
     ['0 2 * * *', 'once a day', '2026-05-04T02:00:00.300Z', '2026-05-04T02:00:00.000Z', 24 * 60 * MINUTE],
     ['0 9 * * 1-5', 'over a weekend', '2026-05-08T09:00:01.000Z', '2026-05-08T09:00:00.000Z', 72 * 60 * MINUTE],
-  ])('of %s, %s', (expression, _when, now, tick, periodMs) => {
+  ])('is found for %s, %s', (expression, _when, now, tick, periodMs) => {
     expect(tickOf(new CronTime(expression, 'UTC'), at(now))).toEqual({ tick: at(tick), periodMs });
   });
 
   it.each([
     ['0 2 * * *', '2026-05-04T02:01:00.100Z'],
     ['0 0 30 2 *', '2026-05-04T02:01:00.100Z'],
-  ])('a call of %s more than a minute after a tick has none', (expression, now) => {
+  ])('is absent for %s if no tick was due in the last minute', (expression, now) => {
     expect(tickOf(new CronTime(expression, 'UTC'), at(now))).toEqual(NO_TICK);
   });
 
@@ -59,7 +59,7 @@ describe('the tick of a call', () => {
     }
   });
 
-  it('of a single date is that date, for one minute', () => {
+  it('is the date of a one-off schedule, for one minute after that date', () => {
     const time = new CronTime(new Date('2026-05-04T10:00:07.123Z'));
     const tick = at('2026-05-04T10:00:07.123Z');
     expect(tickOf(time, tick + 5)).toEqual({ tick, periodMs: undefined });

@@ -12,7 +12,7 @@ describe('The cooldown of a task with a minHold of 1 s', () => {
     { when: 'on time, the next tick in a second', lateMs: 0, periodMs: 1_000, cooldownMs: 500 },
     { when: 'late', lateMs: 300, periodMs: 1_000, cooldownMs: 200 },
     { when: 'so late that the next tick is due', lateMs: 990, periodMs: 1_000, cooldownMs: 0 },
-    { when: 'by a clock that was set back', lateMs: -400, periodMs: 1_000, cooldownMs: 500 },
+    { when: 'after the clock was set back', lateMs: -400, periodMs: 1_000, cooldownMs: 500 },
     {
       when: 'on time, with a minHold beyond the period, which skips ticks',
       lateMs: 0,

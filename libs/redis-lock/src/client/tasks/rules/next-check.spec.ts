@@ -28,17 +28,17 @@ const settled: WakeFacts = {
 const noJob = { job: 'none', nextTick: Infinity, checkAt: Infinity } as const;
 
 test.each<[string, Partial<WakeFacts>, afterMs: number, backoffStep: number]>([
-  ['every 5 s while it is settled', { backoffStep: 3 }, 5_000, 0],
-  ['at a tick', { nextTick: NOW + 100 }, 100, 0],
-  ['for the check after it', { checkAt: NOW + 500 }, 500, 0],
-  ['just after another schedule is due', { otherDueAt: NOW + 100 }, 600, 0],
-  ['soon while a tick is pending', { checkAt: AT_NEXT_WAKE }, 500, 1],
-  ['then less often', { checkAt: AT_NEXT_WAKE, backoffStep: 2 }, 2_000, 3],
-  ['but at least every 5 s', { checkAt: AT_NEXT_WAKE, backoffStep: 9 }, 5_000, 10],
-  ['while its job may yet appear', noJob, 500, 1],
-  ['never for a settled interval', { ...noJob, policy: interval }, Infinity, 0],
-  ['unless it has seen another schedule', { ...noJob, policy: interval, otherDueAt: NOW }, 500, 1],
-])('A node wakes %s', (_rule, given, afterMs, backoffStep) => {
+  ['wakes every 5 s while it is settled', { backoffStep: 3 }, 5_000, 0],
+  ['wakes at a tick', { nextTick: NOW + 100 }, 100, 0],
+  ['wakes for the check after a tick', { checkAt: NOW + 500 }, 500, 0],
+  ['wakes just after another schedule is due', { otherDueAt: NOW + 100 }, 600, 0],
+  ['wakes soon while a tick is pending', { checkAt: AT_NEXT_WAKE }, 500, 1],
+  ['backs off while a tick stays pending', { checkAt: AT_NEXT_WAKE, backoffStep: 2 }, 2_000, 3],
+  ['backs off to at most 5 s', { checkAt: AT_NEXT_WAKE, backoffStep: 9 }, 5_000, 10],
+  ['wakes while its job may still appear', noJob, 500, 1],
+  ['never wakes for a settled interval', { ...noJob, policy: interval }, Infinity, 0],
+  ['wakes for an interval if it has seen another schedule', { ...noJob, policy: interval, otherDueAt: NOW }, 500, 1],
+])('A node %s', (_rule, given, afterMs, backoffStep) => {
   expect(decideWake({ ...settled, ...given }, NOW, () => 1)).toEqual({ wakeAt: NOW + afterMs, backoffStep });
 });
 
@@ -62,34 +62,38 @@ test.each([
 
 const error = new LockBusyError('scheduler:export', 'it is held', undefined);
 test.each<[string, TaskEvent, TaskPolicy, otherDueAt: number, number | undefined]>([
-  ['at once after a change', { kind: 'changed' }, plain, Infinity, 0],
-  ["after a recovering task's run", { kind: 'ended' }, recovering, Infinity, 500],
-  ['after its skipped call', { kind: 'skipped', tick: NOW }, recovering, Infinity, 500],
-  ["not after a plain task's run", { kind: 'ended' }, plain, Infinity, undefined],
-  ['unless there is another schedule', { kind: 'ended' }, plain, NOW, 500],
-  ['not after its skipped tick', { kind: 'skipped', tick: NOW, error }, plain, Infinity, undefined],
-  ['after a busy interval', { kind: 'skipped', tick: undefined, error }, interval, Infinity, 500],
-])('A node checks %s', (_rule, event, policy, otherDueAt, delayMs) => {
+  ['checks at once after a change', { kind: 'changed' }, plain, Infinity, 0],
+  ["checks after a recovering task's run", { kind: 'ended' }, recovering, Infinity, 500],
+  ["checks after a recovering task's skipped call", { kind: 'skipped', tick: NOW }, recovering, Infinity, 500],
+  ["does not check after a plain task's run", { kind: 'ended' }, plain, Infinity, undefined],
+  ["checks after a plain task's run if there is another schedule", { kind: 'ended' }, plain, NOW, 500],
+  ["does not check after a plain task's skip", { kind: 'skipped', tick: NOW, error }, plain, Infinity, undefined],
+  ['checks after a busy interval', { kind: 'skipped', tick: undefined, error }, interval, Infinity, 500],
+])('On a task event, a node %s', (_rule, event, policy, otherDueAt, delayMs) => {
   expect(checkDelayAfter(event, policy, otherDueAt)).toBe(delayMs);
 });
 
 test.each<[string, Partial<WakeFacts>, boolean]>([
-  ['while its job has a tick to come', {}, true],
-  ['while a stopped job has a pending tick', { job: 'stopped', checkAt: AT_NEXT_WAKE }, true],
-  ['until it has told the others of the stop', { job: 'stopped', otherDueAt: NOW }, true],
-  ['no longer', { job: 'stopped' }, false],
-  ['not if it never had a job', { ...noJob, checkAt: AT_NEXT_WAKE }, false],
-  ['unless it may have to recover', { ...noJob, checkAt: AT_NEXT_WAKE, policy: recovering }, true],
-])('A task that the application has dropped stays %s', (_rule, given, stays) => {
+  ['stays alive while its job has a future tick', {}, true],
+  ['stays alive while a stopped job has a pending tick', { job: 'stopped', checkAt: AT_NEXT_WAKE }, true],
+  ['stays alive until it has told other nodes that its job stopped', { job: 'stopped', otherDueAt: NOW }, true],
+  ['does not stay alive once its job has stopped and nothing is pending', { job: 'stopped' }, false],
+  ['does not stay alive if it never had a job', { ...noJob, checkAt: AT_NEXT_WAKE }, false],
+  [
+    'stays alive without a job if it may have to recover',
+    { ...noJob, checkAt: AT_NEXT_WAKE, policy: recovering },
+    true,
+  ],
+])('A task that the application has dropped %s', (_rule, given, stays) => {
   expect(mustStayAlive({ ...settled, ...given })).toBe(stays);
 });
 
 test.each([
-  ['a node with its own schedule', { at: NOW, schedule: 'own' }, true, 0, [NOW + 9]],
-  ['a node whose job has stopped', undefined, true, 0, [NOW + 9]],
-  ['no node that has stored the stop since', undefined, true, NOW + 9, []],
-  ['no node whose job never ran', undefined, false, 0, []],
-])("Another schedule's tick concerns %s", (_rule, own, hasBeenActive, stoppedAt, due) => {
+  ['concerns a node with its own schedule', { at: NOW, schedule: 'own' }, true, 0, [NOW + 9]],
+  ['concerns a node whose job has stopped', undefined, true, 0, [NOW + 9]],
+  ['does not concern a node that has since recorded its job as stopped', undefined, true, NOW + 9, []],
+  ['does not concern a node whose job never ran', undefined, false, 0, []],
+])("Another schedule's tick %s", (_rule, own, hasBeenActive, stoppedAt, due) => {
   const settings = { pauses: [], stoppedAt, declared: { at: NOW, schedule: 'other', nextTick: NOW + 9 } };
   expect([...otherSchedulesDue({ record: NO_RECORD, settings }, { own, hasBeenActive }, NOW).values()]).toEqual(due);
 });

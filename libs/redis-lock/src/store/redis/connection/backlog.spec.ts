@@ -36,14 +36,14 @@ test.each([
   expect(fill()).toBe(5_000);
 });
 
-test('limits a slow server to half of what it answers in time, and raises the limit while it keeps up', () => {
+test('limits a slow server to half the calls it answers in time, and raises the limit while it keeps up', () => {
   fallBehind();
   expect(fill()).toBe(400);
   answerInOnePeriod(400);
   expect(fill()).toBe(500);
 });
 
-test('ends the limit and its timer once nothing is turned away', () => {
+test('removes the limit and its timer once no call is rejected', () => {
   fallBehind();
   answerInOnePeriod(300);
   expect(jest.getTimerCount()).toBe(0);
@@ -51,10 +51,10 @@ test('ends the limit and its timer once nothing is turned away', () => {
 });
 
 test.each([
-  ['no limit while they are less', true, 60, 5_000],
-  ['a limit for Redlock even if they are less', false, 60, 100],
-  ['a limit once they are more', true, 40, 100],
-])('with few calls in flight, sets %s than two periods late', (_, usesLateReplies, answered, inFlight) => {
+  ['no limit while replies are less than two periods late', true, 60, 5_000],
+  ['a limit for Redlock even if replies are less than two periods late', false, 60, 100],
+  ['a limit once replies are more than two periods late', true, 40, 100],
+])('with few calls in flight, sets %s', (_, usesLateReplies, answered, inFlight) => {
   backlog = new Backlog(1_000, usesLateReplies);
   backlog.onSent(100);
   for (let period = 0; period < 4; period++) {
@@ -64,7 +64,7 @@ test.each([
   expect(fill()).toBe(inFlight);
 });
 
-test('ends the limit with the connection', () => {
+test('removes the limit when the connection ends', () => {
   fallBehind();
   backlog.reset();
   expect(jest.getTimerCount()).toBe(0);

@@ -8,12 +8,12 @@ const trialFailsWith = async (error: Error): Promise<string | undefined> =>
     call: async () => Promise.reject(error),
   });
 
-test('checkServerVersion trusts the reported version if the server refuses the trial', async () => {
+test('checkServerVersion trusts the reported version if the server rejects the trial script', async () => {
   const refusal = Object.assign(new Error('ERR unknown command'), { name: 'ReplyError' });
   expect(await trialFailsWith(refusal)).toBe('Redis 4.0.0 is too old: 6.2 or later is needed');
 });
 
-test('checkServerVersion rejects without a verdict if the trial gets no reply', async () => {
+test('checkServerVersion rethrows the timeout if the trial script gets no reply', async () => {
   const timeout = new Error('no reply in time');
   await expect(trialFailsWith(timeout)).rejects.toBe(timeout);
 });
