@@ -15,7 +15,8 @@ const USER = 'locks';
 const NOTICED_AFTER_MS = 2_200;
 
 /**
- * A user whose password changes. Servers read it from a file when they start, and processes whenever they are asked.
+ * Creates an ACL user whose password rotates. Servers read the password from a file at startup, and workers whenever
+ * the library asks for credentials.
  *
  * @param {Cleanup} cleanup
  */
@@ -51,7 +52,7 @@ export function rotatingUser(cleanup) {
 }
 
 /**
- * A NAT in front of the servers, which can forget its connections without telling either end.
+ * Puts a NAT in front of the servers. It can drop its connections without notifying either end.
  *
  * @param {readonly RedisServer[]} nodes
  * @param {Cleanup} cleanup

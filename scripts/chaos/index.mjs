@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Processes contend for locks while servers and processes fail, as drawn from a seed. See docs/how-it-is-tested.md.
+// Processes contend for locks while servers and processes fail. A seed picks the faults. See docs/how-it-is-tested.md.
 import { runCommand } from '../lib/campaign/command.mjs';
 import { figuresOf } from './report.mjs';
 import { readOptions, USAGE } from './options.mjs';

@@ -7,7 +7,7 @@ export const TOPOLOGIES = /** @type {const} */ (['single', 'sentinel', 'cluster'
 export const USAGE = `npm run chaos -- --topology ${TOPOLOGIES.join('|')} [--minutes 1] [--seed 1234] [--json]`;
 
 /**
- * What the command line asks for.
+ * Parses the command line.
  *
  * @param {string[]} args
  * @throws UsageError

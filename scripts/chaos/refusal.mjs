@@ -4,19 +4,19 @@ import { Redis } from 'ioredis';
 import { refuseWrites } from '../lib/campaign/refusals.mjs';
 import { until } from '../lib/until.mjs';
 
-/** How long a busy machine may take for what is due, in ms. */
+/** How long to wait for an expected event on a busy machine, in ms. */
 const PATIENCE_MS = 15_000;
 
 /** Outlasts every wait below. */
 const ttl = 8 * PATIENCE_MS;
 
 /**
- * Makes all servers refuse writes just before a payment and a task's run end, until that is logged. Those two have a
- * client of their own, because the workers' leases are too short to outlast it.
+ * Makes all servers refuse writes from just before a payment and a task run finish until the library logs the refusal.
+ * The payment and the task use a separate client, because the workers' leases are too short to outlast the refusal.
  *
  * @param {Pick<import('./topologies.mjs').Servers, 'options' | 'nodes'>} servers
  * @param {import('../lib/campaign/refusals.mjs').Refusal} refusal
- * @param {string} [library] the path of another copy
+ * @param {string} [library] the path of another copy of the library
  * @returns {Promise<string[]>} the broken rules
  */
 export async function refuseDuringWork({ options, nodes }, refusal, library = 'nestjs-redis-lock') {

@@ -4,23 +4,23 @@ import { checkHistory } from '../lib/history/history.mjs';
 /** @typedef {import('../lib/history/critical-section.mjs').HoldRecord} HoldRecord */
 
 /**
- * What a run has come to.
+ * The results of a run.
  *
  * @typedef {object} Run
  * @property {readonly HoldRecord[]} holds
- * @property {Record<string, number>} counters what the counter of each key has at the end
- * @property {Record<string, number>} faults how many were injected, by their kind
- * @property {number} ms for how long faults were injected, without the refusals, whose length depends on the library
+ * @property {Record<string, number>} counters the final value of each key's counter
+ * @property {Record<string, number>} faults the number injected of each kind
+ * @property {number} ms how long faults were injected, excluding refusals, whose duration depends on the library
  * @property {readonly string[]} mishandled the rules that were broken when Redis refused writes
- * @property {number} asked for how long they were to be, in ms
- * @property {readonly string[]} leftovers keys that are still there
- * @property {readonly string[]} crashes what processes have died of
+ * @property {number} asked the requested duration, in ms
+ * @property {readonly string[]} leftovers keys that remain after the run
+ * @property {readonly string[]} crashes why processes crashed or got stuck
  */
 
 /**
- * So many acquisitions must have met another holder, or a run of that length says too little: 2,000 a minute, and 1,000 are always enough.
+ * The minimum number of contended acquisitions for a meaningful run: 2,000 a minute, capped at 1,000.
  *
- * @param {number} ms that were asked for
+ * @param {number} ms the requested duration
  */
 export function leastContended(ms) {
   return Math.min(1_000, Math.floor(ms / 30));
@@ -52,13 +52,12 @@ export function figuresOf({ holds, counters, faults, ms, asked, mishandled, left
 }
 
 /**
- * How many acquisitions met somebody, between their call and the moment they had the lock, who cannot be inside together
- * with them.
+ * Counts the acquisitions whose key had a conflicting holder at some point between the call and the acquisition.
  *
  * @param {readonly HoldRecord[]} holds
  */
 export function contendedOf(holds) {
-  /** Until when each key was held so far, by number of permits. @type {Map<string, Map<number, number>>} */
+  /** The latest end of a hold so far, by key and number of permits. @type {Map<string, Map<number, number>>} */
   const heldUntil = new Map();
   let contended = 0;
   for (const { key, from, until, asked = from, permits = 1, limit = 1 } of byBeginning(holds)) {

@@ -17,13 +17,13 @@ import { Workers } from './workers.mjs';
 const PROCESSES = 4;
 const CALLERS = 5;
 
-/** How long a stopped process stays so at most, in ms: longer than a lease, and than a grant that it has not confirmed. */
+/** The longest pause of a process, in ms. It outlasts both a lease and an unconfirmed grant. */
 const STOPPED_MS = 3_500;
 
-/** A machine that is too slow for enough acquisitions may take this long. @param {number} ms */
+/** The time limit for a run that a slow machine extends to reach enough acquisitions. @param {number} ms */
 const longest = (ms) => Math.max(4 * ms, 90_000);
 
-/** How long what is left may need to end by itself, in ms: a queue that nobody asks for any more. */
+/** How long leftover keys, such as an abandoned queue, may take to expire, in ms. */
 const ENDS_BY_ITSELF_MS = 20_000;
 
 /**
@@ -31,7 +31,8 @@ const ENDS_BY_ITSELF_MS = 20_000;
  *
  * @param {Pick<ReturnType<typeof import('./options.mjs').readOptions>, 'ms' | 'topology' | 'seed'>} options
  * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
- * @param {{ library?: string, said?: (line: string) => void }} [more] the path of another copy of the library
+ * @param {{ library?: string, said?: (line: string) => void }} [more] `library` is the path of another copy of the
+ *   library
  * @returns {Promise<import('./report.mjs').Run>}
  */
 export async function run({ ms, topology, seed }, cleanup, { library, said = () => undefined } = {}) {
@@ -39,7 +40,7 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
   const servers = await start[topology](user.serverArgs);
   cleanup.add(servers.stop);
   const nat = await natBefore(servers.nodes, cleanup);
-  // What judges the locks has a server of its own, to which nothing happens.
+  // The counters that check the locks are on a separate server, which gets no faults.
   const judge = await startRedis();
   cleanup.add(async () => judge.stop());
   const kinds = servers.shares ? { ...PLAIN, ...SHARED } : PLAIN;
@@ -109,7 +110,7 @@ async function valuesOf(url, keys) {
 }
 
 /**
- * What is left of the locks but the fence, once what ends by itself has ended.
+ * Waits for leftover keys to expire, then lists those that remain, except the fencing counters.
  *
  * @param {Servers} servers
  * @param {string} prefix

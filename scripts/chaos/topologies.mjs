@@ -9,38 +9,38 @@ import { LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.mjs';
 
 /** @typedef {import('../lib/redis-server.mjs').RedisServer} RedisServer */
 
-/** @typedef {import('../lib/campaign/inject.mjs').Fault} Fault has passed when its promise is settled */
+/** @typedef {import('../lib/campaign/inject.mjs').Fault} Fault its promise settles when the fault is over */
 
 /**
  * @typedef {object} Servers
- * @property {import('nestjs-redis-lock').LockClientOptions} options where the locks are
- * @property {(natMap: Record<string, { host: string, port: number }>) => Servers['options']} behind the same through a NAT
- * @property {readonly RedisServer[]} nodes all that may hold locks
+ * @property {import('nestjs-redis-lock').LockClientOptions} options the client options that connect to these servers
+ * @property {(natMap: Record<string, { host: string, port: number }>) => Servers['options']} behind the same options,
+ *   through a NAT
+ * @property {readonly RedisServer[]} nodes all servers that may store locks
  * @property {Record<string, Fault>} faults
- * @property {readonly import('../lib/campaign/refusals.mjs').Refusal[]} refusals those that cause no failover
- * @property {boolean} shares whether there are semaphores and read/write locks
+ * @property {readonly import('../lib/campaign/refusals.mjs').Refusal[]} refusals the refusals that cause no failover
+ * @property {boolean} shares whether the topology supports semaphores and read/write locks
  * @property {() => Promise<void>} stop
  */
 
 /**
- * Beyond this nobody can believe in a lock of a server that has forgotten it: a grant counts for three seconds until it
- * is confirmed.
+ * After this time, no client still relies on a lock that the server has lost. An unconfirmed grant lasts three seconds.
  */
 const FORGOTTEN_AFTER_MS = 3_300;
 
-/** Beyond the longest lease and its drift: Redlock grants nothing that is not confirmed. */
+/** Exceeds the longest lease plus clock drift. That is enough, because Redlock has no unconfirmed grants. */
 const REDLOCK_FORGOTTEN_AFTER_MS = LONGEST_LEASE_MS + 300;
 
-/** For how long a server hangs at most; less than Sentinel and Cluster need to take it for dead. */
+/** The longest hang of a master. Sentinel and Cluster take longer than this to declare it down. */
 const HANGS_MS = 800;
 
 /**
- * What Sentinels need for that: clearly more, or on a busy machine they replace a master that only hung, and until it is told
- * there are two, which both give out locks.
+ * How long Sentinels wait before declaring a master down. It must be well above `HANGS_MS`, or on a busy machine they
+ * replace a master that only hung, and two masters grant locks until the old one is demoted.
  */
 const DOWN_AFTER_MS = 2_500;
 
-/** So short that idle connections are checked between two faults, in ms. */
+/** Short enough that the library checks idle connections between two faults, in ms. */
 const keepAlive = 1_000;
 
 /** @type {Record<import('./options.mjs').Topology, (args: string[]) => Promise<Servers>>} */
@@ -56,7 +56,7 @@ export function at(items, pick) {
 }
 
 /**
- * What can happen to any servers of Redis.
+ * The faults that apply to every topology.
  *
  * @param {readonly RedisServer[]} nodes
  * @returns {Record<string, Fault>}
@@ -72,7 +72,7 @@ function common(nodes) {
 }
 
 /**
- * Those that answer do it.
+ * Sends a command to all servers and ignores failures.
  *
  * @param {readonly RedisServer[]} nodes
  * @param {...string} command
@@ -101,7 +101,7 @@ async function forget(servers, ms) {
   await Promise.all(servers.map(async (server) => server.start()));
 }
 
-/** @param {string[]} args of each server @returns {Promise<Servers>} */
+/** @param {string[]} args for each server @returns {Promise<Servers>} */
 async function single(args) {
   const server = await startRedis({ args });
   return {
@@ -119,11 +119,11 @@ async function single(args) {
   };
 }
 
-/** @param {string[]} args of each server @returns {Promise<Servers>} */
+/** @param {string[]} args for each server @returns {Promise<Servers>} */
 async function sentinel(args) {
   const group = await startSentinelGroup({ downAfterMs: DOWN_AFTER_MS, args });
   const { nodes, connection } = group;
-  /** Whether a master and a replica in sync are there. */
+  /** Whether the group has a master and at least one replica in sync. */
   const isWhole = async () => {
     const master = await group.currentMaster();
     const others = nodes.filter((node) => node !== master);
@@ -143,7 +143,7 @@ async function sentinel(args) {
         await until('a replica is in sync', isWhole);
         const master = await group.currentMaster();
         await master.kill();
-        // Back before all know of the new master, it would be taken for the master that it was.
+        // Wait for the failover, or the Sentinels treat the restarted server as master.
         await until('all Sentinels name another master', async () => !(await group.namedMasters()).has(master.port));
         await master.start();
       },
@@ -161,7 +161,7 @@ async function sentinel(args) {
   };
 }
 
-/** @param {string[]} args of each server @returns {Promise<Servers>} */
+/** @param {string[]} args for each server @returns {Promise<Servers>} */
 async function cluster(args) {
   const made = await startCluster({ args });
   const { nodes, seeds } = made;
@@ -211,9 +211,9 @@ async function cluster(args) {
   };
 }
 
-/** @param {string[]} args of each server @returns {Promise<Servers>} */
+/** @param {string[]} args for each server @returns {Promise<Servers>} */
 async function redlock(args) {
-  // Where a clock can be set, that of one node is wrong.
+  // If faketime is available, skew one server's clock.
   const off = findFaketime() ? ['+30s'] : [];
   const clocks = [...off, ...Array.from({ length: 5 - off.length }, () => undefined)];
   const nodes = await together(clocks.map(async (clockOffset) => startRedis({ clockOffset, args })));

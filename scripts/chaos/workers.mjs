@@ -9,13 +9,13 @@ import { Janitor } from '../lib/janitor.mjs';
 
 const SCRIPT = fileURLToPath(new URL('../lib/history/worker.mjs', import.meta.url));
 
-/** How long a process may take to end, and all of them to get to work on a busy machine, in ms. */
+/** How long a process may take to exit, and all processes to acquire a lock on a busy machine, in ms. */
 const ENDS_WITHIN_MS = 30_000;
 const WORKS_WITHIN_MS = 120_000;
-/** How long it may take to say why it does not end, in ms. */
+/** How long a process may take to report why it hasn't exited, in ms. */
 const ANSWERS_WITHIN_MS = 2_000;
 
-/** One process that takes locks again and again. */
+/** A process that acquires locks in a loop. */
 class Worker {
   /** @type {{ readonly event: string }[]} */
   #said = [];
@@ -26,12 +26,12 @@ class Worker {
   /** @param {object} config see worker.mjs */
   constructor(config) {
     this.child = spawn(process.execPath, [SCRIPT, JSON.stringify(config)], { stdio: ['pipe', 'pipe', 'pipe'] });
-    // It ends by itself when we are gone, unless it is stopped just then.
+    // The child exits by itself when this process dies, unless the child is paused at that moment.
     const janitor = new Janitor();
     janitor.watch(this.child.pid);
     createInterface({ input: this.child.stdout }).on('line', (line) => this.#said.push(JSON.parse(line)));
     this.child.stderr.on('data', (chunk) => (this.#errors += String(chunk)));
-    this.child.stdin.on('error', () => undefined); // it has ended
+    this.child.stdin.on('error', () => undefined); // the child has exited
     this.ended = once(this.child, 'close').finally(() => janitor.watch(undefined));
   }
 
@@ -41,7 +41,7 @@ class Worker {
     this.#killedAt ??= clock();
   }
 
-  /** Why it ended if that was not as it was told; undefined: all is well. */
+  /** Why the process exited abnormally, or undefined if it exited cleanly or was killed on purpose. */
   get crash() {
     const { exitCode } = this.child;
     if (this.#killedAt !== undefined || (exitCode === 0 && this.#errors === '')) return undefined;
@@ -52,7 +52,7 @@ class Worker {
     return holdsOf(this.#said, this.#killedAt);
   }
 
-  /** What it waits for, by its own words. */
+  /** Asks the process what it is waiting for. */
   async whyNotEnded() {
     this.child.kill('SIGUSR2');
     await sleep(ANSWERS_WITHIN_MS);
@@ -63,9 +63,9 @@ class Worker {
 /** The processes of a run. */
 export class Workers {
   #number = 0;
-  /** Those that run. @type {Worker[]} */
+  /** The running workers. @type {Worker[]} */
   #running;
-  /** All that have ever run. @type {Worker[]} */
+  /** All workers, past and present. @type {Worker[]} */
   #all = [];
   #config;
   /** @type {string[]} */
@@ -73,7 +73,8 @@ export class Workers {
 
   /**
    * @param {number} count
-   * @param {{ seed: number, routes: object[] } & Record<string, unknown>} config of each, but for its name; `routes` are the ways to the servers
+   * @param {{ seed: number, routes: object[] } & Record<string, unknown>} config each worker's config, except its name;
+   *   `routes` lists the ways to connect to the servers
    */
   constructor(count, config) {
     this.#config = config;
@@ -82,7 +83,7 @@ export class Workers {
 
   #start() {
     const number = ++this.#number;
-    // Every second one has a thread that renews its locks while its event loop is blocked.
+    // Every second worker has a thread that renews its locks while its event loop is blocked.
     const watchdog = number % 2 === 0 ? 'thread' : 'main';
     const { routes, ...config } = this.#config;
     const worker = new Worker({
@@ -108,7 +109,7 @@ export class Workers {
   }
 
   /**
-   * Stops a process for a while.
+   * Pauses a process with SIGSTOP, then resumes it.
    *
    * @param {number} pick from 0 to 1
    * @param {number} ms
@@ -131,7 +132,7 @@ export class Workers {
     await sleep(ms);
   }
 
-  /** Waits until everybody who runs has held a lock. */
+  /** Waits until every running worker has held a lock. */
   async untilAllWork() {
     const deadline = performance.now() + WORKS_WITHIN_MS;
     while (!this.#running.every(({ holds }) => holds.length > 0)) {
@@ -143,7 +144,7 @@ export class Workers {
     }
   }
 
-  /** Waits until everybody has got another lock. A process that stays locked out would look good in every other figure. */
+  /** Waits until every worker has acquired another lock. No other figure would reveal one that stays locked out. */
   async untilAllRecover() {
     const since = clock();
     const isOut = (/** @type {Worker} */ { child, holds }) =>
@@ -153,7 +154,7 @@ export class Workers {
       this.#stuck.push(`a process got no lock within ${WORKS_WITHIN_MS} ms of the last fault`);
   }
 
-  /** Ends all processes: each call under way may finish. */
+  /** Shuts down all processes, letting calls in progress finish. */
   async finish() {
     await Promise.all(
       this.#running.map(async (worker) => {
@@ -168,7 +169,7 @@ export class Workers {
     );
   }
 
-  /** At once, whatever they do. */
+  /** Kills all processes immediately. */
   kill() {
     for (const worker of this.#running) worker.kill();
   }
@@ -177,7 +178,7 @@ export class Workers {
     return this.#all.flatMap(({ holds }) => holds);
   }
 
-  /** What no process may end with; a rejection that nobody handles ends it. */
+  /** Why processes crashed or got stuck. An unhandled rejection crashes its process. */
   get crashes() {
     return [...this.#all.flatMap(({ crash }) => crash ?? []), ...this.#stuck];
   }

@@ -3,22 +3,25 @@
  * @typedef {import('./report.mjs').Siege} Siege
  */
 
-/** @typedef {{ id: string, voucherId: number, userId: number, status: string, reason: string | null }} OrderRow in the database */
+/**
+ * @typedef {{ id: string, voucherId: number, userId: number, status: string, reason: string | null }} OrderRow in the
+ *   database
+ */
 
 /**
- * What has become of a voucher.
+ * The final state of a voucher.
  *
  * @typedef {object} Account
  * @property {import('./sales.mjs').Sale} sale
- * @property {number} stock that is left in the database
+ * @property {number} stock the stock left in the database
  * @property {readonly OrderRow[]} sold
  * @property {readonly OrderRow[]} refused
- * @property {number | undefined} gate what it still gives out; undefined: it is closed
+ * @property {number | undefined} gate the stock left at the gate, or undefined if the gate is closed
  */
 
 /**
  * @param {Pick<Siege, 'sales' | 'vouchers' | 'orders' | 'gates'>} siege
- * @returns {Account[]} one a voucher
+ * @returns {Account[]} one per voucher
  */
 export function accountsOf({ sales, vouchers, orders, gates }) {
   const stocks = new Map(vouchers.map(({ id, stock }) => [id, stock]));
@@ -56,8 +59,8 @@ export function notAddingUp({ sale, sold, stock }) {
 }
 
 /**
- * Orders that were accepted and then refused, though nobody else could have taken what they were promised: all users came through
- * the gate, and it has forgotten nothing.
+ * Lists orders that were accepted and then refused, although no other user could have taken their stock: all users came
+ * through the gate, and Redis lost no data.
  *
  * @param {Account} account
  * @param {readonly Loss[]} losses
@@ -74,7 +77,8 @@ export function disagreeing({ sale, stock, gate }) {
 }
 
 /**
- * What was accepted, and is neither an order nor a refusal: because Redis has lost its data, or for no good reason.
+ * Finds accepted orders that were neither persisted nor refused. They count as `forgotten` if Redis lost their data,
+ * and as `lost` otherwise.
  *
  * @param {Pick<Siege, 'promises' | 'orders' | 'losses' | 'began'>} siege
  */
@@ -96,7 +100,7 @@ function forgottenOf(losses) {
 }
 
 /**
- * How an order has ended, as its user was told, and the database has it otherwise.
+ * Lists orders whose final status, as reported to the user, differs from the database.
  *
  * @param {Pick<Siege, 'told' | 'orders' | 'losses'>} siege
  */

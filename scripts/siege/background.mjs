@@ -1,4 +1,4 @@
-/** Lets faults go on in the background. What is hit has to recover before it is hit again. */
+/** Runs faults in the background. A target must recover from one fault before it gets the next. */
 export class Background {
   /** @type {Map<unknown, Promise<void>>} */
   #running = new Map();
@@ -13,16 +13,16 @@ export class Background {
    *
    * @param {unknown} target
    * @param {() => Promise<void>} fault
-   * @throws what the one before it has failed with
+   * @throws the error of the target's previous fault, if that failed
    */
   async begin(target, fault) {
     await this.#running.get(target);
     const running = fault().then(() => void this.#running.delete(target));
-    running.catch(() => {}); // whoever waits for it learns of it
+    running.catch(() => {}); // callers that await `running` still get the error
     this.#running.set(target, running);
   }
 
-  /** Waits until any of them has passed. */
+  /** Waits until one of the running faults is over. */
   async one() {
     await Promise.race(this.#running.values());
   }

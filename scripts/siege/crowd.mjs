@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Clicks, pathOf } from '../lib/sale/clicks.mjs';
 
 /**
- * An order that a user was told of: when it was accepted or, later, in the refusal of another click.
+ * An order that the app confirmed to a user, either on accepting it or later, on refusing another click.
  *
  * @typedef {object} Promised
  * @property {string} orderId
@@ -10,26 +10,26 @@ import { Clicks, pathOf } from '../lib/sale/clicks.mjs';
  * @property {number} userId
  * @property {'queued' | 'locked'} route
  * @property {boolean} isNew
- * @property {number} askedAt by `performance.now()`
+ * @property {number} askedAt from `performance.now()`
  */
 
-/** How an order has ended, as its user was told. @typedef {{ orderId: string, status: string }} Told */
+/** The final status of an order, as reported to its user. @typedef {{ orderId: string, status: string }} Told */
 
-/** How many users are there at the same time. */
+/** The number of concurrent users. */
 const USERS = 100;
 const MAX_CLICKS = 3;
 const PATIENCE_MS = 1_000;
 
-/** What the route with the queue may answer. */
+/** The status codes that the queued route may return. */
 const EXPECTED = [202, 400, 503];
 
-/** Users of a sale. They click twice, try again when something goes wrong, and some follow their order. */
+/** The users of a sale. They click repeatedly and retry after errors, and some track their order. */
 export class Crowd {
   /** @type {Promised[]} */
   promises = [];
   /** @type {Told[]} */
   told = [];
-  /** Answers that nobody was told to expect. @type {string[]} */
+  /** Responses with an unexpected status code. @type {string[]} */
   surprises = [];
   /** Every 5xx, by either route. @type {string[]} */
   serverErrors = [];
@@ -46,7 +46,7 @@ export class Crowd {
    * @param {readonly string[]} urls of the nodes
    * @param {import('./sales.mjs').Sales} sales
    * @param {() => number} random
-   * @param {number} [patienceMs] how long a user waits for the answer to a click
+   * @param {number} [patienceMs] how long a user waits for the response to a click
    */
   constructor(urls, sales, random, patienceMs = PATIENCE_MS) {
     this.#clicks = new Clicks(USERS, patienceMs);
@@ -54,13 +54,13 @@ export class Crowd {
     this.#sales = sales;
     this.#random = random;
     this.#gone = Promise.all(Array.from({ length: USERS }, () => this.#comeAndGo()));
-    this.#gone.catch(() => {}); // `leave` tells
+    this.#gone.catch(() => {}); // `leave` rethrows the error
   }
 
   /**
-   * Returns when somebody gets an order, or hears of the one that he has.
+   * Waits until a user gets an order ID, for a new order or an existing one.
    *
-   * @param {number} withinMs or later
+   * @param {number} withinMs the longest time to wait
    */
   async goesOn(withinMs) {
     const { length } = this.promises;
@@ -69,7 +69,7 @@ export class Crowd {
     }
   }
 
-  /** Lets nobody else come, and returns when everybody has gone. */
+  /** Stops new users from arriving, and waits for the current ones to finish. */
   async leave() {
     this.#isOver = true;
     await this.#gone;
@@ -85,11 +85,11 @@ export class Crowd {
   }
 
   /**
-   * Clicks until there is an answer that is none of "try again".
+   * Retries the purchase until a response is final.
    *
    * @param {import('./sales.mjs').Sale} sale
    * @param {number} userId
-   * @returns {Promise<string | undefined>} the order, if it is in the queue
+   * @returns {Promise<string | undefined>} the order ID, if the order was queued
    */
   async #buy({ voucherId, isMixed }, userId) {
     const clicks = 1 + Math.floor(this.#random() * MAX_CLICKS);
@@ -132,12 +132,12 @@ export class Crowd {
     try {
       return await this.#clicks.click(url, userId);
     } catch {
-      return undefined; // the node was killed or is stopped, or its network is away
+      return undefined; // the node was killed or paused, or its network is down
     }
   }
 
   /**
-   * Asks for the order until it is final, sometimes as a stream, which ends only then.
+   * Polls an order until its status is final. Some requests use the event stream, which stays open until then.
    *
    * @param {string} orderId
    */

@@ -6,32 +6,32 @@ import { ask } from '../lib/topologies/ask.mjs';
 const FOLDER = 'appendonlydir';
 const FILE = join(FOLDER, 'appendonly.aof.1.incr.aof');
 
-/** How old the last sync to the disk is when the power fails, in ms: with `everysec` it may be a second. */
+/** The age of the last fsync when the power fails, in ms. With `everysec`, it can be a second. */
 const UNSYNCED_MS = 1_000;
 
-/** How long the server needs at most to be asked and killed, in ms. */
+/** The longest time needed to read the reservations and kill the server, in ms. */
 const LAST_WORDS_MS = 5_000;
 
 /**
- * Redis has forgotten something.
+ * A loss of data in Redis.
  *
  * @typedef {object} Loss
- * @property {number} at by `performance.now()`
- * @property {readonly string[]} orders that were accepted, and neither persisted nor refused yet
+ * @property {number} at from `performance.now()`
+ * @property {readonly string[]} orders the lost orders: accepted, but not yet persisted or refused
  */
 
-/** A Redis that keeps its data on the disk, and the ways to lose them. */
+/** A Redis server that persists to disk, with methods that make it lose data. */
 export class DurableRedis {
   /** @type {Loss[]} */
   losses = [];
-  /** How long the file was, the newest last. @type {{ at: number, size: number }[]} */
+  /** Samples of the append-only file's size, newest last. @type {{ at: number, size: number }[]} */
   #sizes = [];
   #measuring = setInterval(() => this.#measure(), 50);
   #reservations;
 
   /**
    * @param {import('../lib/redis-server.mjs').RedisServer} server
-   * @param {string} reservations the key of those that are not final
+   * @param {string} reservations the key that stores the pending reservations
    */
   constructor(server, reservations) {
     this.server = server;
@@ -40,7 +40,7 @@ export class DurableRedis {
 
   /** @param {import('./options.mjs').Fsync} fsync @param {string} reservations see the constructor */
   static async start(fsync, reservations) {
-    // One file for good, so that it can be cut back.
+    // Disable rewrites, so that there is only one append-only file to truncate.
     const args = ['--appendonly', 'yes', '--appendfsync', fsync, '--auto-aof-rewrite-percentage', '0'];
     return new DurableRedis(await startRedis({ args }), reservations);
   }
@@ -50,7 +50,7 @@ export class DurableRedis {
     await this.server.stop();
   }
 
-  /** It comes back with all that it had: what it has written is safe with the system, synced or not. */
+  /** Restarts Redis without data loss: the operating system keeps what Redis has written, synced or not. */
   async restart() {
     await this.server.restart();
   }
@@ -62,7 +62,7 @@ export class DurableRedis {
     await this.server.start();
   }
 
-  /** The machine loses its power: what was not synced to the disk is gone. */
+  /** Simulates a power failure, which loses all writes that weren't synced to disk. */
   async cutPower() {
     const orders = await this.#killWithLastWords();
     const at = performance.now();
@@ -74,7 +74,7 @@ export class DurableRedis {
     this.losses.push({ at, orders: orders.filter((order) => !kept.has(order)) });
   }
 
-  /** Nobody gets an order accepted between the question and the end. */
+  /** Reads the reservations and kills the server. Pauses writes first, so that no order is accepted in between. */
   async #killWithLastWords() {
     await ask(this.server, 'CLIENT', 'PAUSE', LAST_WORDS_MS, 'WRITE');
     const orders = await this.#reserved();

@@ -17,7 +17,7 @@ const MAX_PAUSE_MS = 34_000;
 const REPEATED = 10;
 
 /**
- * All that happens to the sale, and a way to wait until it has passed.
+ * Returns the siege's faults, and a function that waits until all running faults are over.
  *
  * @param {object} place
  * @param {import('./fleet.mjs').Fleet} place.fleet
@@ -31,7 +31,7 @@ const REPEATED = 10;
 export function faultsOf({ fleet, redis, mariadb, saleAdmin, crowd }, { fsync, ms }) {
   const background = new Background();
 
-  /** One of the nodes that are well. The last one stays so: without a node there is no sale that could go wrong. */
+  /** Picks a healthy node, but never the last one: with no node up, there is no sale to test. */
   const nodeBy = async (/** @type {number} */ pick) => {
     for (;;) {
       const well = fleet.members.filter((member) => !background.isHit(member));
@@ -46,7 +46,13 @@ export function faultsOf({ fleet, redis, mariadb, saleAdmin, crowd }, { fsync, m
     await background.begin(member, () => fault(member, share));
   };
 
-  /** Of one node, or of all. @param {keyof Member['networks']} server @param {(network: Network, share: number) => Promise<void>} fault @returns {Fault} */
+  /**
+   * Applies a fault to the network of one node, or of all nodes.
+   *
+   * @param {keyof Member['networks']} server
+   * @param {(network: Network, share: number) => Promise<void>} fault
+   * @returns {Fault}
+   */
   const ofNetwork = (server, fault) => async (pick, share) => {
     const networks = fleet.members.map((member) => member.networks[server]);
     const one = networks[Math.floor(pick * (networks.length + 1))];
@@ -56,7 +62,7 @@ export function faultsOf({ fleet, redis, mariadb, saleAdmin, crowd }, { fsync, m
   /** @param {() => Promise<void>} fault @returns {Fault} */
   const ofRedis = (fault) => () => background.begin(redis, fault);
 
-  /** Orders that Redis has not forgotten: no job of others can come back. */
+  /** Recent orders accepted since Redis last lost data. The job of a lost order can't run again. */
   const someOrders = () => {
     const since = redis.losses.at(-1)?.at ?? 0;
     return crowd.promises

@@ -2,20 +2,20 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Network } from '../lib/network.mjs';
 import { startNode } from '../lib/sale/node.mjs';
 
-/** How often a node is started that does not come up because a server is away, as any platform does it. */
+/** How many times to try starting a node. Startup fails while a server is down, and any platform would retry. */
 const STARTS = 5;
 
 /** @typedef {import('../lib/server-process.mjs').ServerProcess} ServerProcess */
 
 /**
- * A node, and its own ways to the servers.
+ * A node and its own network links to the servers.
  *
  * @typedef {{ node: import('../lib/sale/node.mjs').SaleNode, networks: { redis: Network, mariadb: Network } }} Member
  */
 
-/** The nodes of the app. Each has a network of its own, so that one of them can lose a server that the others have. */
+/** The app's nodes. Each has its own network, so one node can be cut off from a server that the others still reach. */
 export class Fleet {
-  /** Why nodes have ended that nobody had ended. @type {string[]} */
+  /** The output of each node that exited unexpectedly. @type {string[]} */
   crashes = [];
 
   /** @param {Member[]} members */
@@ -26,7 +26,7 @@ export class Fleet {
   /**
    * @param {number} count
    * @param {{ redis: ServerProcess, mariadb: ServerProcess, database: { url: string } }} servers
-   * @param {NodeJS.ProcessEnv} env beside our own
+   * @param {NodeJS.ProcessEnv} env added to this process's environment
    * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
    */
   static async start(count, { redis, mariadb, database }, env, cleanup) {
@@ -43,7 +43,7 @@ export class Fleet {
       cleanup.add(() => node.stop());
       return { node, networks };
     });
-    await Promise.allSettled(starting); // if one does not come up, the others can be stopped
+    await Promise.allSettled(starting); // if one node fails to start, let the others register their cleanup
     return new Fleet(await Promise.all(starting));
   }
 
@@ -69,7 +69,7 @@ export class Fleet {
   }
 
   /**
-   * Ends a node as a new version does, and starts it again.
+   * Shuts a node down as a deployment does, and starts it again.
    *
    * @param {Member} member
    * @param {number} [graceMs] between SIGTERM and SIGKILL
@@ -84,7 +84,7 @@ export class Fleet {
   }
 
   /**
-   * Stops the clock of a node, so to say.
+   * Pauses a node's process, then resumes it.
    *
    * @param {Member} member
    * @param {number} ms
@@ -96,13 +96,13 @@ export class Fleet {
     node.resume();
   }
 
-  /** Ends all nodes: what they do is finished. */
+  /** Shuts down all nodes, letting their work finish. */
   async stop() {
     for (const { node } of this.members) this.#see(node);
     await Promise.all(this.members.map(({ node }) => node.stop()));
   }
 
-  /** @param {import('../lib/sale/node.mjs').SaleNode} node that should run */
+  /** @param {import('../lib/sale/node.mjs').SaleNode} node expected to be running */
   #see(node) {
     if (node.pid === undefined) this.crashes.push(`${node.name} has ended by itself:\n${node.output}`);
   }

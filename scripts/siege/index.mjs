@@ -1,5 +1,6 @@
 #!/usr/bin/env node
-// A flash sale on four nodes, while nodes, servers and networks fail as drawn from a seed. See docs/how-it-is-tested.md.
+// Runs a flash sale on four nodes while nodes, servers and networks fail. A seed picks the faults. See
+// docs/how-it-is-tested.md.
 import { runCommand } from '../lib/campaign/command.mjs';
 import { readOptions, USAGE } from './options.mjs';
 import { figuresOf } from './report.mjs';

@@ -3,7 +3,7 @@ import { oneOf, readCampaign, UsageError } from '../lib/campaign/options.mjs';
 /** How often Redis writes to the disk: after each command, or once a second. */
 const FSYNCS = /** @type {const} */ (['always', 'everysec']);
 
-/** What can be taken out of the app, to see whether the siege finds out. */
+/** The parts of the app that `--break` can disable, to check that the siege detects the damage. */
 const PARTS = /** @type {const} */ (['reconciler', 'index', 'gate', 'shutdown']);
 
 /** @typedef {typeof FSYNCS[number]} Fsync */
@@ -12,7 +12,7 @@ const PARTS = /** @type {const} */ (['reconciler', 'index', 'gate', 'shutdown'])
 export const USAGE = `npm run siege -- [--minutes 1] [--seed 1234] [--restarts 24] [--fsync ${FSYNCS.join('|')}] [--break ${PARTS.join('|')}] [--json]`;
 
 /**
- * What the command line asks for.
+ * Parses the command line.
  *
  * @param {string[]} args
  * @throws UsageError

@@ -6,7 +6,7 @@ import { Fleet } from './fleet.mjs';
 
 const NAME = 'siege';
 
-/** It keeps what it has committed, and ends transactions of nodes that hang: all others wait for their rows. */
+/** MariaDB makes commits durable, and times out a hung node's transactions, whose row locks block all other nodes. */
 const MARIADB = { durable: true, args: ['--loose-idle-write-transaction-timeout=3'] };
 
 /** @typedef {Awaited<ReturnType<typeof buildPlace>>} Place */

@@ -1,18 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** For so long nothing may happen any more, in ms: a node that wakes up still serves users who have gone. */
+/** How long the sale must stay idle, in ms. A resumed node still processes requests from users who have left. */
 const QUIET_MS = 2_000;
 
 /**
- * Waits until nothing is under way any more, and all gates agree with the database. That takes as long as the leases of nodes that
- * were killed, and it may never come.
+ * Waits until no work is pending and all gates agree with the database. That can take until the leases of killed nodes
+ * expire, and may never happen.
  *
  * @param {object} where
  * @param {readonly import('../lib/sale/node.mjs').SaleNode[]} where.nodes
  * @param {readonly import('./sales.mjs').Sale[]} where.sales
  * @param {import('./sale-admin.mjs').SaleAdmin} where.saleAdmin
  * @param {number} withinMs
- * @returns {Promise<Pick<import('./report.mjs').Siege, 'unfinished' | 'gates'>>} what is still under way, and what the gates have
+ * @returns {Promise<Pick<import('./report.mjs').Siege, 'unfinished' | 'gates'>>} the pending work and each gate's stock
  */
 export async function untilQuiet({ nodes, sales, saleAdmin }, withinMs) {
   const deadline = performance.now() + withinMs;

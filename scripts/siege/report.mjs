@@ -13,41 +13,42 @@ import {
 /** @typedef {import('../lib/campaign/figures.mjs').Figure} Figure */
 
 /**
- * What a siege has come to.
+ * The results of a siege.
  *
  * @typedef {object} Siege
- * @property {number} began by `performance.now()`
+ * @property {number} began from `performance.now()`
  * @property {readonly import('./sales.mjs').Sale[]} sales
  * @property {readonly import('./crowd.mjs').Promised[]} promises
  * @property {readonly import('./crowd.mjs').Told[]} told
- * @property {readonly string[]} surprises answers that no user was told to expect
+ * @property {readonly string[]} surprises responses with an unexpected status code
  * @property {readonly string[]} serverErrors every 5xx, with its body
  * @property {import('./rolling.mjs').Rollout} [rollout] if rolling restarts were the only faults
  * @property {readonly { id: number, stock: number }[]} vouchers
  * @property {readonly import('./accounts.mjs').OrderRow[]} orders
- * @property {ReadonlyMap<number, number | undefined>} gates what each voucher's gate still gives out; undefined: it is closed
+ * @property {ReadonlyMap<number, number | undefined>} gates the stock left at each voucher's gate, or undefined if the
+ *   gate is closed
  * @property {readonly import('./durable-redis.mjs').Loss[]} losses
  * @property {readonly string[]} unfinished reservations and jobs
  * @property {readonly string[]} locks
- * @property {readonly string[]} crashes nodes that have ended by themselves
- * @property {Record<string, number>} faults how many were injected, by their kind
- * @property {number} ms for how long
- * @property {number} asked for how long it was to be, in ms
+ * @property {readonly string[]} crashes nodes that exited unexpectedly
+ * @property {Record<string, number>} faults the number injected of each kind
+ * @property {number} ms how long faults were injected
+ * @property {number} asked the requested duration, in ms
  */
 
 /**
- * So many faults there must have been: 40 a minute.
+ * The minimum number of faults: 40 a minute.
  *
- * @param {number} ms that were asked for
+ * @param {number} ms the requested duration
  */
 export function leastFaults(ms) {
   return Math.floor(ms / 1_500);
 }
 
 /**
- * So many orders must have been accepted, or a run of that length says too little: 10 a second, and 300 are always enough.
+ * The minimum number of accepted orders for a meaningful run: 10 a second, capped at 300.
  *
- * @param {number} ms that were asked for
+ * @param {number} ms the requested duration
  */
 export function leastOrders(ms) {
   return Math.min(300, Math.floor(ms / 100));
@@ -58,7 +59,7 @@ export function acceptedOf(promises) {
   return new Set(promises.flatMap(({ orderId, route }) => (route === 'queued' ? [orderId] : []))).size;
 }
 
-/** How a request is turned away before any work is done on it: by Fastify while it closes, or by a closed gate. */
+/** Matches the response to a request rejected before any work began: by Fastify at shutdown, or by a closed gate. */
 const TURNED_AWAY = /^503 .*"message":"(Service Unavailable|The sale is not open, please try again)"/;
 
 /**

@@ -1,25 +1,27 @@
 import { QueueEvents } from 'bullmq';
 import { moduleOfApp } from './broken/app.mjs';
 
-/** A shutdown that takes longer than this hangs, even on a slow machine. In ms. */
+/** A shutdown that takes longer than this counts as hung, even on a slow machine. In ms. */
 const GRACE_MS = 60_000;
 
 /**
- * What rolling restarts have cost.
+ * The failures during rolling restarts.
  *
  * @typedef {object} Rollout
- * @property {number} restarts how many were asked for
+ * @property {number} restarts the requested number
  * @property {readonly string[]} failedJobs
  * @property {readonly string[]} forcedExits
  */
 
 /**
- * Restarts the nodes in turn by SIGTERM, as a deployment does. Nothing else fails, so no job or request has an excuse.
+ * Restarts the nodes in turn with SIGTERM, as a deployment does. There are no other faults, so no job or request should
+ * fail.
  *
  * @param {import('./place.mjs').Place} place
  * @param {number} restarts
  * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
- * @returns {Promise<ReturnType<typeof import('./faults.mjs').faultsOf> & { rollout: Rollout }>} `rollout` fills as the siege runs
+ * @returns {Promise<ReturnType<typeof import('./faults.mjs').faultsOf> & { rollout: Rollout }>} `rollout` fills as the
+ *   siege runs
  */
 export async function rollingRestarts(place, restarts, cleanup) {
   const { fleet } = place;
@@ -41,7 +43,7 @@ export async function rollingRestarts(place, restarts, cleanup) {
 }
 
 /**
- * Collects the jobs that fail, or that their worker abandons. An order that the sale refuses is no failure.
+ * Collects the jobs that fail or that their worker abandons. A refused order doesn't count as a failure.
  *
  * @param {import('./place.mjs').Place} place
  * @param {import('../lib/cleanup.mjs').Cleanup} cleanup

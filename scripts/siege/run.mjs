@@ -11,32 +11,32 @@ import { Sales } from './sales.mjs';
 
 const NODES = 4;
 
-/** Faults come a little apart, in ms. */
+/** The pause between two faults, in ms. */
 const PAUSES = { min: 500, max: 1_300 };
 
-/** For so long at most a fault waits until the sale goes on after the one before, in ms. */
+/** The longest wait for the sale to resume before the next fault, in ms. */
 const GOES_ON_WITHIN_MS = 2_000;
 
-/** During rolling restarts users wait this long, in ms: one who gives up sees no 5xx. */
+/** The users' timeout during rolling restarts, in ms. A user who gave up early would miss a 5xx. */
 const ROLLING_PATIENCE_MS = 30_000;
 
-/** A machine that is too slow for enough orders and faults may take this long. @param {number} ms */
+/** The time limit for a run that a slow machine extends to reach enough orders and faults. @param {number} ms */
 const longest = (ms) => Math.max(4 * ms, 90_000);
 
-/** How long what was accepted may take to become final, in ms. The reconciler looks after 30 s for what is overdue. */
+/** How long accepted orders may take to become final, in ms. The reconciler treats one as overdue after 30 s. */
 const SETTLES_WITHIN_MS = 90_000;
 
 /**
- * Sells vouchers while everything that the sale needs fails, and looks at the books afterwards.
+ * Sells vouchers while injecting faults into everything the sale depends on, then collects the final state.
  *
  * @param {Pick<ReturnType<typeof import('./options.mjs').readOptions>, 'ms' | 'seed' | 'fsync' | 'break' | 'restarts'>} options
  * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
  * @param {object} [more]
  * @param {(line: string) => void} [more.said]
  * @param {number} [more.nodes]
- * @param {readonly string[]} [more.only] faults of these kinds
+ * @param {readonly string[]} [more.only] injects only these kinds of fault
  * @param {number} [more.settlesWithinMs]
- * @param {boolean} [more.mixed] whether some users come by the route with the lock
+ * @param {boolean} [more.mixed] whether some users take the locked route
  * @returns {Promise<import('./report.mjs').Siege>}
  */
 export async function run(
@@ -90,7 +90,7 @@ export async function run(
 }
 
 /**
- * Puts a voucher on sale, as soon as the database is there.
+ * Puts a voucher on sale, retrying until the database is up.
  *
  * @param {import('../lib/sale/database.mjs').Database} database
  * @param {number} stock

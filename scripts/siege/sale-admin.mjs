@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 
 /** @typedef {import('./crowd.mjs').Promised} Promised */
 
-/** The default of the library: no lock of the app has a longer one. */
+/** The library's default lease. No lock in the app has a longer one. */
 const LONGEST_LEASE_MS = 30_000;
 
 const app = new URL('../../apps/flash-sale/dist/', import.meta.url);
@@ -15,11 +15,15 @@ export class SaleAdmin {
   #prefix;
   #repeated = 0;
 
-  /** @param {string} redisUrl @param {string} prefix of the app @param {import('bullmq').JobsOptions} defaultJobOptions */
+  /**
+   * @param {string} redisUrl
+   * @param {string} prefix of the app
+   * @param {import('bullmq').JobsOptions} defaultJobOptions
+   */
   constructor(redisUrl, prefix, defaultJobOptions) {
     this.#prefix = prefix;
     this.#redis = new Redis(redisUrl, { retryStrategy: () => 100 });
-    this.#redis.on('error', () => {}); // it restarts
+    this.#redis.on('error', () => {}); // expected while Redis restarts
     this.#queue = new Queue('orders', { connection: this.#redis, prefix: `${prefix}:{sale}`, defaultJobOptions });
     this.#queue.on('error', () => {});
   }
@@ -31,7 +35,7 @@ export class SaleAdmin {
   }
 
   /**
-   * Gives the workers second jobs for these orders, while the first ones may run.
+   * Queues a duplicate job for each order. The original job may still be running.
    *
    * @param {readonly Promised[]} orders
    */
@@ -68,8 +72,8 @@ export class SaleAdmin {
   }
 
   /**
-   * The locks that nobody would ever get. Those of nodes that were killed run out, and what is known of the runs of scheduled tasks
-   * is kept for a while.
+   * Lists locks with no expiry or too long a lease. That excludes the locks of killed nodes, which expire, and the
+   * records of scheduled tasks, which Redis keeps for a while.
    */
   async stuckLocks() {
     const names = await this.#redis.keys(`${this.#prefix}:lock:{*`);

@@ -2,17 +2,17 @@
  * @typedef {object} Sale
  * @property {number} voucherId
  * @property {number} stock
- * @property {number} openedAt by `performance.now()`
- * @property {boolean} isMixed whether some users come by the route with the lock
- * @property {number} users who have yet to come
+ * @property {number} openedAt from `performance.now()`
+ * @property {boolean} isMixed whether some users take the locked route
+ * @property {number} users how many users have yet to arrive
  */
 
 /** How many vouchers are on sale at the same time. */
 const PLACES = 3;
 
-/** Vouchers on sale, several at a time: what is sold out shows nothing, and another one takes its place. */
+/** Keeps several vouchers on sale. A sold-out voucher tests nothing, so each is replaced after its last user. */
 export class Sales {
-  /** All that were on sale. @type {Sale[]} */
+  /** All sales opened so far. @type {Sale[]} */
   all = [];
   #opened = 0;
   /** @type {Promise<Sale>[]} */
@@ -24,7 +24,7 @@ export class Sales {
   /**
    * @param {(stock: number) => Promise<number>} newVoucher
    * @param {() => number} random
-   * @param {boolean} mixed whether every other sale is mixed; else none is
+   * @param {boolean} mixed if true, every second sale is mixed; if false, none is
    */
   constructor(newVoucher, random, mixed) {
     this.#newVoucher = newVoucher;
@@ -34,7 +34,7 @@ export class Sales {
   }
 
   /**
-   * Where the next user goes.
+   * Picks the sale for the next user.
    *
    * @param {number} user
    */
@@ -50,7 +50,7 @@ export class Sales {
 
   async #open() {
     const stock = 50 + Math.floor(this.#random() * 200);
-    // Some are not sold out, most are.
+    // Most vouchers sell out, but not all.
     const users = Math.ceil(stock * (0.7 + this.#random()));
     const isMixed = this.#opened++ % 2 === 0 && this.#mixed;
     const openedAt = performance.now();

@@ -1,4 +1,4 @@
-// Loaded before the app during rolling restarts, so that neither a retry nor a delay hides a job that a shutdown has hit.
+// Loaded before the app during rolling restarts, so that no retry or delay hides a job that a shutdown interrupted.
 import { moduleOfApp } from './broken/app.mjs';
 
 const { defaultJobOptions, TRY_LATER } = await moduleOfApp('queued/orders.queue.js');

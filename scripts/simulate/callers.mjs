@@ -11,7 +11,7 @@ import { ALONE, describe, isStillOurs, Violation } from './ledger.mjs';
 /** How long callers wait, in ms. */
 const WAITS = [50, 500, 5_000, 5_000, 30_000];
 
-/** One caller of a process: it asks for locks, one after another, and works under them. */
+/** One caller in a process. It acquires locks one after another and works while holding them. */
 export class Caller {
   /** @param {World} world @param {Node} node @param {string} name */
   constructor(world, node, name) {
@@ -35,7 +35,7 @@ export class Caller {
     node.busy.delete(this.name);
   }
 
-  /** Does something that may be refused. Returns whether it was done. @param {() => Promise<void>} act */
+  /** Runs an action that may reject, and returns whether it succeeded. @param {() => Promise<void>} act */
   async do(act) {
     try {
       await act();
@@ -46,7 +46,7 @@ export class Caller {
     }
   }
 
-  /** Whether its process is to end. */
+  /** Whether the caller's process is shutting down or has crashed. */
   get isGone() {
     return !this.world.nodes.includes(this.node);
   }
@@ -64,7 +64,7 @@ export class Caller {
     }
   }
 
-  /** Whether nothing can keep the store from answering in time. */
+  /** Whether the plan guarantees that the store replies in time. */
   get #mustBeAnswered() {
     const { faults, slow, operations } = this.world.plan;
     return faults.length === 0 && slow === 0 && !operations.includes('interruption');
@@ -101,7 +101,7 @@ export class Caller {
   }
 
   /**
-   * Is in its critical section for a while.
+   * Runs a critical section and records it in the ledger.
    *
    * @param {LockHandle} lock
    * @param {Share} [share]

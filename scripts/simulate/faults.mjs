@@ -6,10 +6,10 @@ import { PHASE } from './world/scheduler.mjs';
  * @typedef {import('./world/world.mjs').World} World
  * @typedef {import('./world/world.mjs').Node} Node
  * @typedef {import('./plan.mjs').Fault} Fault
- * @typedef {(world: World, fault: Fault) => string} Inject does it, and says what it has done
+ * @typedef {(world: World, fault: Fault) => string} Inject injects a fault and returns its description
  */
 
-/** The longest times, in ms. */
+/** The maximum duration or clock step of each fault, in ms. */
 const LONGEST = {
   stop: 4_000,
   suspend: 8_000,
@@ -22,7 +22,7 @@ const LONGEST = {
   clock: 5_000,
 };
 
-/** Who is dead comes back after this at most, in ms. */
+/** The longest delay before a dead node is replaced, in ms. */
 const AWAY_MS = 2_000;
 
 /** @type {Record<Fault['kind'], Inject>} */
@@ -44,7 +44,7 @@ const FAULTS = {
     const { machine } = node;
     machine.isAlive = false;
     world.ledger.forget(machine);
-    // Whoever loses its power doesn't say goodbye.
+    // A machine that loses power doesn't close its connections.
     const isNoticed = share < 0.7;
     for (const line of linesOf(world, node)) line.die(isNoticed);
     world.nodes.splice(world.nodes.indexOf(node), 1);
@@ -81,7 +81,7 @@ const FAULTS = {
     for (const line of linesOf(world, node)) line.heldUntil = until;
     return `nothing reaches or leaves ${node.machine.name} for ${ms(share * LONGEST.stall)}`;
   },
-  // Where the client hears of its grants, it has nothing to say, and doesn't notice. That connection is the last one.
+  // Usually stalls the last connection, the inbox. The client only listens there, so it doesn't notice the stall.
   'stall one'(world, { pick, share }) {
     const node = nodeOf(world, pick);
     const lines = linesOf(world, node);
@@ -127,9 +127,9 @@ const FAULTS = {
     const server = serverOf(world, pick);
     const byMs = (2 * share - 1) * LONGEST.clock;
     server.steppedMs += byMs;
-    // Leases end early.
+    // A forward step makes leases expire early.
     if (byMs > 0) world.allowLoss(server);
-    // Tokens no longer tell whether a cooldown has ended.
+    // After a backward step, tokens no longer show whether a cooldown has ended.
     else world.ledger.forgetCooldowns();
     return `the clock of ${server.machine.name} is set by ${ms(byMs)}`;
   },
@@ -144,7 +144,7 @@ const FAULTS = {
     next.data = old.data.clone(next);
     next.isUp = false;
     later(world, share * LONGEST.lag, () => {
-      // The clocks of the two differ by less than the failover takes; else tokens may not grow.
+      // The two servers' clocks must differ by less than the failover takes, or tokens might not increase.
       next.machine.wallMs = old.machine.wallMs + old.steppedMs;
       next.machine.rate = old.machine.rate;
       goDown(world, old);
@@ -172,7 +172,7 @@ export function inject(world) {
   }
 }
 
-/** Whatever is broken works again. @param {World} world */
+/** Ends the network's delays and stalls. @param {World} world */
 export function heal(world) {
   world.network.slow = { share: 0, ms: 0 };
   world.network.lateGrants = 0;

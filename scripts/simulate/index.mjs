@@ -1,5 +1,6 @@
 #!/usr/bin/env node
-// Real clients on simulated servers, with time, chance and network drawn from a seed. See docs/how-it-is-tested.md.
+// Runs real clients against simulated servers. A seed determines timing, randomness and the network. See
+// docs/how-it-is-tested.md.
 import { runCommand } from '../lib/campaign/command.mjs';
 import { readOptions, USAGE } from './options.mjs';
 import { run } from './run.mjs';

@@ -7,11 +7,11 @@ import { ALONE, Violation } from './ledger.mjs';
 
 const TTL_MS = 10_000;
 
-/** The longest interruption: a good deal less than half of the lease, but more than a grant lasts. */
+/** The longest interruption: well under half the lease, but longer than a grant lasts. */
 const INTERRUPTION_MS = 3_500;
 
 /**
- * Is blocked or cut off while it holds a lock, and must keep it. Only for plans in which nothing else goes wrong.
+ * Blocks or cuts off a holder, and checks that it keeps its lock. Only for plans with no other faults.
  *
  * @param {Caller} caller
  * @param {import('./operations.mjs').Request} request
@@ -21,7 +21,8 @@ export async function survive(caller, { key, options: { wait } }) {
   const { scheduler, network, machine } = world;
   const renew = random() < 0.7;
   const work = async (/** @type {LockHandle} */ lock) => {
-    // The interruptions of two callers would add up. Most holders have none, or it would always hit the first, on a free key.
+    // Interrupt one caller at a time, or the interruptions would add up. Skip most holders, or the interruption would
+    // always hit the first one, which acquired a free key.
     if (scheduler.now < world.interruptedUntil || random() < 0.9) return;
     const beforeMs = renew && random() < 0.3 ? random() * TTL_MS : 0;
     const ms = (1 - random() ** 3) * INTERRUPTION_MS;

@@ -6,28 +6,28 @@
  * @property {string} who
  * @property {Machine} machine
  * @property {number} token
- * @property {number} permits how many it has
- * @property {number} limit how many there are
- * @property {boolean} [isEntered] whether it entered or joined a lock that was held, and has its token
- * @property {() => boolean} isHeld what its handle says
+ * @property {number} permits how many permits the caller holds
+ * @property {number} limit the total number of permits
+ * @property {boolean} [isEntered] whether the caller re-entered or joined a held lock, and so shares its token
+ * @property {() => boolean} isHeld whether the caller's handle reports the lock as held
  *
  * @typedef {object} KeyRecord
  * @property {Section[]} inside
- * @property {Map<number, Section>} highest the newest one with each number of permits
+ * @property {Map<number, Section>} highest the section with the highest token, by number of permits
  * @property {number} cooldownUntil in ms of the server's clock
- * @property {number} leftAt when somebody was last inside, in ms of the true time
+ * @property {number} leftAt when a caller last left its critical section, in ms of true time
  */
 
 /**
- * How long a key may seem to be free while somebody waits for it, in ms: whoever had it may be dead, and the longest lease of
- * the callers is 10 s. Then there are grants to others who are dead.
+ * How long a key may appear free while a caller waits for it, in ms. This covers a dead holder's lease (10 s at most),
+ * followed by grants to dead waiters.
  */
 const FREE_MS = 18_000;
 
-/** What a plain lock gives. */
+/** The share of a plain lock. */
 export const ALONE = { permits: 1, limit: 1 };
 
-/** In a lock that was held already. */
+/** The share of a caller that re-enters or joins a held lock. */
 export const ENTERED = { ...ALONE, isEntered: true };
 
 /** A broken rule. */
@@ -40,18 +40,18 @@ export class Violation extends Error {
 }
 
 /**
- * Judges each step of a run by the true time. Its rules are those of `scripts/lib/history/history.mjs`, which judges what
- * real processes have written down.
+ * Checks each step of a run against true time. It applies the rules of `scripts/lib/history/history.mjs`, which checks
+ * the histories of real processes.
  */
 export class Ledger {
-  /** How often a lock was acquired. */
+  /** The number of acquisitions. */
   acquired = 0;
   /**
-   * Locks with smaller tokens may have been lost without anybody's fault: a failover lost them, or the server's clock
-   * jumped over their leases. See docs/guarantees.md.
+   * Locks with tokens below this may have been lost legitimately, in a failover or because the server's clock jumped
+   * past their leases. See docs/guarantees.md.
    */
   lostBelow = 0;
-  /** When the latest refusal of writes ends, in ms of the true time. */
+  /** When the latest refusal of writes ends, in ms of true time. */
   refusedUntil = -Infinity;
   /** @type {Map<string, KeyRecord>} */
   #keys = new Map();
@@ -79,7 +79,13 @@ export class Ledger {
     record.leftAt = this.scheduler.now;
   }
 
-  /** Somebody has waited in vain. @param {string} who @param {string} key @param {number} waitedMs */
+  /**
+   * Checks that a caller didn't time out on a key that had long been free.
+   *
+   * @param {string} who
+   * @param {string} key
+   * @param {number} waitedMs
+   */
   timedOut(who, key, waitedMs) {
     const { inside, leftAt } = this.#of(key);
     const freeMs = Math.min(waitedMs, this.scheduler.now - Math.max(leftAt, this.refusedUntil));
@@ -87,7 +93,7 @@ export class Ledger {
     this.found(new Violation('liveness', `${who} waited for "${key}", which nobody had for ${freeMs.toFixed(0)} ms`));
   }
 
-  /** Whoever was on a machine that crashed does nothing any more. @param {Machine} dead */
+  /** Removes the holders that ran on a crashed machine. @param {Machine} dead */
   forget(dead) {
     for (const record of this.#keys.values()) {
       record.inside = record.inside.filter(({ machine }) => machine !== dead);
@@ -95,12 +101,17 @@ export class Ledger {
     }
   }
 
-  /** The key stays closed until this, in ms of the server's clock. @param {string} key @param {number} until */
+  /**
+   * Records that the key must stay locked until a time, in ms of the server's clock.
+   *
+   * @param {string} key
+   * @param {number} until
+   */
   startCooldown(key, until) {
     this.#of(key).cooldownUntil = until;
   }
 
-  /** @param {number} token what is lost has a smaller one */
+  /** @param {number} token locks with a smaller token may be lost */
   allowLoss(token) {
     this.lostBelow = token;
     this.forgetCooldowns();
@@ -156,7 +167,11 @@ function nameOf({ who, token }) {
   return `${who} (token ${token})`;
 }
 
-/** What `held` says, but without losing the lock if its lease has ended. @param {import('nestjs-redis-lock').LockHandle} lock */
+/**
+ * Like `lock.held`, but doesn't mark the lock as lost if its lease has expired.
+ *
+ * @param {import('nestjs-redis-lock').LockHandle} lock
+ */
 export function isStillOurs(lock) {
   return remainingMsOf(lock) > 0;
 }

@@ -5,7 +5,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 const built = fileURLToPath(new URL('../../libs/redis-lock/dist/esm', import.meta.url));
 
 /**
- * What a simulation needs of the library: some of it isn't public.
+ * The parts of the library that the simulation uses, including some internal ones.
  *
  * @typedef {object} Library
  * @property {typeof import('nestjs-redis-lock').createLockClient} createLockClient
@@ -18,7 +18,7 @@ const built = fileURLToPath(new URL('../../libs/redis-lock/dist/esm', import.met
  * @property {typeof import('nestjs-redis-lock/store')} port
  * @property {() => number} leaseNow the memory store's clock
  * @property {import('./world/install.mjs').Time} time
- * @property {Map<string, string>} scripts the names of its scripts, by their Lua
+ * @property {Map<string, string>} scripts script names, keyed by Lua source
  */
 
 /** Loads the built library. @param {string} [folder] of another copy @returns {Promise<Library>} */

@@ -14,10 +14,14 @@ import { survive } from './interruption.mjs';
  */
 
 export const PERMITS = 3;
-/** Each reader counts as one of so many, and a writer as all of them. */
+/** The total permits of a read/write lock. A reader takes one, and a writer takes all. */
 export const READERS = 1_000;
 
-/** What callers do. Each may be refused. @type {Record<import('./plan.mjs').Operation, (caller: Caller, request: Request) => Promise<void>>} */
+/**
+ * The operations that callers perform. Each may reject.
+ *
+ * @type {Record<import('./plan.mjs').Operation, (caller: Caller, request: Request) => Promise<void>>}
+ */
 export const OPERATIONS = {
   plain: (caller, { key, options }) => caller.client.run(key, (lock) => caller.criticalSection(lock), options),
   fair: (caller, { key, options }) => caller.hold(caller.client.acquire(key, { ...options, fair: true })),
@@ -55,7 +59,7 @@ export const OPERATIONS = {
   'read/write': (caller, { options }) => {
     const { read, write } = caller.client.readWrite('doc');
     if (caller.random() < 0.3) return caller.hold(write.acquire(options), { permits: READERS, limit: READERS });
-    // Some read for so long that others come and go, and messages arrive that are about them all.
+    // Some reads last so long that other readers come and go, and messages about all of them arrive meanwhile.
     const work = caller.random() < 0.03 ? async () => caller.world.sleep(caller.random() * 2_000) : undefined;
     return caller.hold(read.acquire(options), { permits: 1, limit: READERS }, work);
   },
@@ -66,13 +70,18 @@ export const OPERATIONS = {
   interruption: survive,
 };
 
-/** Asks for separate locks at once, so that their commands are batched. @param {Caller} caller @param {Request['options']} options */
+/**
+ * Asks for separate locks at once, so that their commands are batched.
+ *
+ * @param {Caller} caller
+ * @param {Request['options']} options
+ */
 async function fanOut(caller, options) {
   const keys = ['c', 'd', 'e', 'f', 'g'].filter(() => caller.random() < 0.7);
   await Promise.all(keys.map(async (key) => caller.do(async () => caller.hold(caller.client.acquire(key, options)))));
 }
 
-/** Keeps the key closed after its work. @param {Caller} caller @param {Request} request */
+/** Keeps the key locked after the work, with `minHold`. @param {Caller} caller @param {Request} request */
 async function holdAtLeast(caller, { key, options }) {
   const minHold = 1 + Math.floor(caller.random() * 60);
   const lock = await caller.client.acquire(key, { ...options, minHold });
@@ -80,14 +89,14 @@ async function holdAtLeast(caller, { key, options }) {
   await caller.criticalSection(lock);
   const isKept = (await lock.release()) === 'kept';
   const { ledger, servers, plan } = caller.world;
-  // The token is the time of the acquisition, unless the clock was set, or several servers had to agree on it.
+  // The token equals the acquisition time, unless the clock was stepped or several servers had to agree on the token.
   const isTime = servers.length === 1 && servers[0]?.steppedMs === 0 && plan.aheadMs === 0;
   if (isKept && isTime && fencingToken > ledger.lostBelow) {
     ledger.startCooldown(key, Math.floor(fencingToken / 1_000) + minHold);
   }
 }
 
-/** Stands in an election for a while. @param {Caller} caller @param {Request} request */
+/** Takes part in a leader election for a while. @param {Caller} caller @param {Request} request */
 async function elect({ client, world, name, random, node: { machine } }, { ttl }) {
   /** @type {import('./ledger.mjs').Section | undefined} */
   let term;
@@ -109,7 +118,13 @@ async function elect({ client, world, name, random, node: { machine } }, { ttl }
   await election.stop();
 }
 
-/** Does something that must be done once. @param {Caller} caller @param {Request} request @param {() => Promise<void>} [charge] */
+/**
+ * Makes an idempotent payment, and checks that it runs only once.
+ *
+ * @param {Caller} caller
+ * @param {Request} request
+ * @param {() => Promise<void>} [charge]
+ */
 async function pay(caller, { options }, charge) {
   const { world, name } = caller;
   const payment = world.payments.next(caller.random());

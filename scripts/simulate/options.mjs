@@ -11,7 +11,7 @@ export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [
   --library  the folder of another build of the library`;
 
 /**
- * What the command line asks for.
+ * Parses the command line.
  *
  * @param {string[]} args
  * @throws UsageError
@@ -46,7 +46,7 @@ function checkedPlan(text) {
   try {
     if (Array.isArray(JSON.parse(text).faults)) return text;
   } catch {
-    // Said below.
+    // Invalid JSON gets the UsageError below.
   }
   throw new UsageError('--plan must be a plan that the simulation has printed');
 }

@@ -1,10 +1,10 @@
-/** Something that must be done once, and what is known about it. */
+/** The state of a payment, which must run only once. */
 class Payment {
-  /** Whether somebody has heard the stored result. */
+  /** Whether a caller has received the stored result. */
   isStored = false;
-  /** Whether the store may have forgotten it. */
+  /** Whether the store may have lost the result. */
   mayBeLost = false;
-  /** What those who did it have returned. @type {Set<string>} */
+  /** The results that the payment's runs returned. @type {Set<string>} */
   results = new Set();
   /** Set once its work has ended. @type {import('./recovery-rules.mjs').Forgotten | undefined} */
   forgotten;
@@ -22,13 +22,13 @@ class Payment {
   }
 }
 
-/** What the callers pay, a few of them at the same time. */
+/** The callers' payments. A few are open at a time. */
 export class Payments {
   /** @type {Payment[]} */
   #all = [];
   #open = [this.#another()];
 
-  /** One that others may be paying, or a new one. @param {number} random from 0 to 1 */
+  /** Picks a new payment, or one that other callers may be making. @param {number} random from 0 to 1 */
   next(random) {
     if (random < 0.3) this.#open = [this.#another(), ...this.#open.slice(0, 3)];
     return /** @type {Payment} */ (this.#open[Math.floor(random * 1e6) % this.#open.length]);

@@ -3,7 +3,7 @@ import { REFUSALS } from '../lib/campaign/refusals.mjs';
 
 export const TOPOLOGIES = /** @type {const} */ (['single', 'redlock', 'memory']);
 
-/** What the callers of a run may do. A key of its own kind is only there if that kind is allowed. */
+/** The operations that a plan can include. Some have their own key, which exists only in plans that include them. */
 export const OPERATIONS = /** @type {const} */ ([
   'plain',
   'fair',
@@ -38,8 +38,8 @@ const FAULTS = /** @type {const} */ ([
 ]);
 
 /**
- * Faults of which nothing is promised if both happen: tokens may not grow after a failover to a clock that is behind, and
- * nobody notices how long a machine was suspended if its wall clock is set back as well.
+ * Pairs of faults that the guarantees don't cover together. Tokens might not increase after a failover to a server
+ * whose clock is behind, and a client can't measure a suspension if its wall clock is also set back.
  *
  * @type {readonly (readonly [Fault['kind'], Fault['kind']])[]}
  */
@@ -48,16 +48,16 @@ const EXCLUDED = [
   ['set clock', 'suspend'],
 ];
 
-/** What only one server can do, and what only it can go through. */
+/** The operations and faults that don't apply to Redlock. */
 const ONLY_SINGLE = ['fair', 'join', 'semaphore', 'read/write', 'idempotent', 'failover', 'server clock is set'];
 
-/** What can go wrong in a single process, whose clients share a store in memory. */
+/** The faults that apply to a single process whose clients share a memory store. */
 const IN_MEMORY = ['stop', 'suspend', 'replace', 'set clock'];
 
-/** The leases that callers may ask for, in ms. Callers with the same one hand the lock over. */
+/** The leases that callers may request, in ms. Callers with the same lease hand the lock over to each other. */
 const TTLS = [400, 900, 2_500, 10_000];
 
-/** Of so many seeds, one has several servers, and one has none. The others have one. */
+/** In each cycle of this many seeds, one uses Redlock, one the memory store, and the rest a single server. */
 const CYCLE = 8;
 
 /**
@@ -67,25 +67,25 @@ const CYCLE = 8;
  * @typedef {object} Fault
  * @property {number} at in ms
  * @property {typeof FAULTS[number] | 'deployment' | 'outage' | 'server dies' | 'server refuses' | import('./tampering.mjs').Tampering} kind
- * @property {import('../lib/campaign/refusals.mjs').Refusal} [refusal] what a server that refuses replies
- * @property {number} pick whom it hits, from 0 to 1
- * @property {number} share of the longest time that it may take, from 0 to 1
+ * @property {import('../lib/campaign/refusals.mjs').Refusal} [refusal] the error that a refusing server replies with
+ * @property {number} pick selects the target, from 0 to 1
+ * @property {number} share the fraction of the fault's maximum duration, from 0 to 1
  *
  * @typedef {object} Plan everything that is decided before a run; the rest is drawn while it runs
  * @property {number} seed
  * @property {Topology} topology
- * @property {number} ms how long callers begin something new, in ms
+ * @property {number} ms how long callers keep starting new operations, in ms
  * @property {number} [servers] replaces the topology's usual number
  * @property {number} clients
- * @property {number} callers of each client
+ * @property {number} callers per client
  * @property {number} keys
  * @property {Operation[]} operations
  * @property {number[]} ttls the leases that callers ask for, in ms
- * @property {number} slow the part of the messages that is held up
+ * @property {number} slow the fraction of messages that are delayed
  * @property {number} slowMs
- * @property {number} lateGrants the part of the grants that are told some seconds late, when others may have the lock
+ * @property {number} lateGrants the fraction of grants that arrive seconds late, when another caller may hold the lock
  * @property {number} clockError how wrong the clocks are, from 0 to 1
- * @property {number} aheadMs how far the counter of the tokens is ahead of the servers' clocks, as after a failover
+ * @property {number} aheadMs how far the fencing counter is ahead of the servers' clocks, as after a failover
  * @property {Fault[]} faults
  * @property {import('./tasks/plan.mjs').TaskPlan} [task]
  * @property {import('./tasks/plan.mjs').RedlockTaskPlan} [redlockTask]
@@ -94,8 +94,8 @@ const CYCLE = 8;
  */
 
 /**
- * The plan of a seed. Each has only some of the operations and faults, so that each gets its share of the runs in which
- * nothing else is in its way.
+ * Builds the plan for a seed. A plan includes only some of the operations and faults, so that each of them gets runs in
+ * which the others don't interfere.
  *
  * @param {number} seed
  * @param {Topology} [topology]
@@ -133,11 +133,11 @@ export function planOf(seed, topology = topologyOf(seed)) {
     slowMs: [20, 300, 1_500][from(0, 2)] ?? 0,
     lateGrants: random() < 0.6 ? 0 : random() * 0.3,
     clockError: random() < 0.5 ? 0 : 1,
-    // The replica that takes over would not know the newest tokens, and its clock doesn't make up for that.
+    // Never with a failover: the promoted replica would lack the newest tokens, and its clock would be behind them.
     aheadMs: random() < 0.8 || kinds.includes('failover') ? 0 : 10_000,
     faults: faults.sort((one, other) => one.at - other.at),
   };
-  // Drawn last, so that it doesn't change the rest of the plans whose seeds the tests name.
+  // Draw these last, so that the rest of the plan stays the same for the seeds that tests use.
   if (random() < 0.25) plan.operations.push('coalesce');
   if (faults.length === 0 && plan.slow === 0 && random() < 0.5) plan.operations.push('interruption');
   else if (topology !== 'memory' && random() < 0.25) {
@@ -147,15 +147,20 @@ export function planOf(seed, topology = topologyOf(seed)) {
   return plan;
 }
 
-/** Reads a printed plan, also one with the names that releases up to 1.0.0-rc.2 used. @param {string} text @returns {Plan} */
+/**
+ * Parses a printed plan. Also accepts the names that releases up to 1.0.0-rc.2 used.
+ *
+ * @param {string} text
+ * @returns {Plan}
+ */
 export function parsePlan(text) {
   const { deeds, deaf, wrong, ...plan } = JSON.parse(text.replace('"trouble"', '"interruption"'));
   return { operations: deeds, lateGrants: deaf, clockError: wrong, ...plan };
 }
 
 /**
- * Lets one server refuse writes, for the same cause each time: a client logs only the first cause of refusals that
- * follow each other closely.
+ * Adds faults in which one server refuses writes. All have the same cause, because a client logs only the first cause
+ * when refusals follow each other closely.
  *
  * @param {Fault[]} faults
  * @param {number[]} times in ms

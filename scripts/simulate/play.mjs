@@ -6,17 +6,17 @@ import { DeploymentWorld } from './tasks/deployment-world.mjs';
 import { RedlockTaskWorld } from './tasks/redlock-world.mjs';
 import { TaskWorld } from './tasks/task-world.mjs';
 
-/** How long callers may take to finish once nothing is broken any more, in ms: more than the longest wait. */
+/** How long callers may take to finish after the faults end, in ms. It exceeds the longest wait. */
 const FINISH_MS = 60_000;
 
-/** By then, every lease has ended, and so have the timers that are allowed to outlive a client. */
+/** Long enough for every lease to expire, and every timer that is allowed to outlive a client. */
 const SETTLED_MS = 60_000;
 
 /**
  * @typedef {object} Outcome
  * @property {import('./ledger.mjs').Violation[]} violations
  * @property {number} acquired
- * @property {string[]} ticks the result of each, if the plan has a scheduled task
+ * @property {string[]} ticks the result of each tick, if the plan has a scheduled task
  * @property {number} digest of the history
  * @property {string[]} trace
  */
@@ -26,7 +26,7 @@ const SETTLED_MS = 60_000;
  *
  * @param {import('./library.mjs').Library} library
  * @param {import('./plan.mjs').Plan} plan
- * @param {boolean} [records] writes down the trace
+ * @param {boolean} [records] whether to record a trace
  * @returns {Promise<Outcome>}
  */
 export async function play(library, plan, records) {
@@ -45,7 +45,7 @@ export async function play(library, plan, records) {
       ticks = await world.settle();
     }
     if (!isBroken()) await finish(world);
-    // Node reports what nobody has handled when it has nothing else to do.
+    // Node reports unhandled rejections only after the microtask queue is empty.
     await new Promise((resolve) => setImmediate(resolve));
   } finally {
     process.off('unhandledRejection', unhandled);
@@ -62,7 +62,7 @@ function worldOf({ deployments, task, redlockTask, mixed }) {
   return mixed ? MixedWorld : World;
 }
 
-/** Everybody gets what they still wait for, and nothing is left behind. @param {World} world */
+/** Ends the run, and checks that all callers finish and that no key or timer is left behind. @param {World} world */
 async function finish(world) {
   const { scheduler, violations } = world;
   world.isOver = true;
@@ -78,7 +78,7 @@ async function finish(world) {
   }
   if (violations.length > 0) return;
   if (world instanceof MixedWorld) {
-    // No process has crashed, so nothing may stay until it expires or its client closes.
+    // No process has crashed, so keys must be removed without waiting for expiry or for their client to close.
     await scheduler.run(scheduler.now + world.rules.stallMs);
     checkNoKeys(world);
   }
@@ -112,7 +112,7 @@ function checkNoKeys(world) {
   if (keys.length > 0) world.violated(new Violation('left behind', `${keys.join(', ')} in memory`));
 }
 
-/** The store in memory belongs to no client. @param {World} world */
+/** Closes the memory store, which no client owns. @param {World} world */
 async function closeStore(world) {
   const { scheduler, store, home } = world;
   if (!store || !home) return;

@@ -12,7 +12,7 @@ const POLL_MS = 100;
 /** Time enough to reconnect, resend a write and release a lock, in ms. */
 const RECOVERY_MS = 2_500;
 
-/** A refusal must be in the log after this, in ms. */
+/** A client must log a refusal within this time, in ms. */
 const LOGGED_MS = 4_000;
 
 /** The default command timeout, in ms. */
@@ -20,9 +20,13 @@ const TIMEOUT_MS = 1_000;
 
 /** Checks that finished work settles and is recorded, and that a lasting refusal is logged. */
 export class RecoveryRules {
-  /** The refusal that each process has logged, until it logs its end. @type {Map<Machine, string>} */
+  /**
+   * The refusal that each process has logged, kept until the process logs the recovery.
+   *
+   * @type {Map<Machine, string>}
+   */
   #logged = new Map();
-  /** The processes that have met the current refusal. @type {Set<Machine>} */
+  /** The processes that have received the current refusal. @type {Set<Machine>} */
   #refused = new Set();
 
   /** @param {import('./world/world.mjs').World} world */
@@ -31,7 +35,7 @@ export class RecoveryRules {
   }
 
   /**
-   * The work of a call has ended in the current process.
+   * Called when a call's work ends in the current process. Checks that the call settles and the work is recorded.
    *
    * @param {string} who
    * @param {import('nestjs-redis-lock').LockHandle} lock
@@ -49,7 +53,7 @@ export class RecoveryRules {
       due: () => world.violated(new Violation('hangs', `the work of ${who} has ended, but its call doesn't settle`)),
     });
 
-    // Goes by the lease as it is now, so that giving the lock up is no excuse. A jump of the clock may end it early.
+    // Use the lease as it is now, so that releasing early doesn't evade the check. A clock jump may shorten the lease.
     const [leaseEnd, { wallMs }] = [scheduler.now + remainingMsOf(lock), machine];
     let [wasRecordable, forgotten] = [false, ''];
     const check = () => {
@@ -70,7 +74,7 @@ export class RecoveryRules {
     };
   }
 
-  /** A process receives a reply. @param {import('./world/network.mjs').Line} line @param {unknown} reply */
+  /** Called when a process receives a reply. @param {import('./world/network.mjs').Line} line @param {unknown} reply */
   received({ machine, server }, reply) {
     const { refusal } = server;
     if (!refusal || this.#refused.has(machine) || !String(reply).includes(`${refusal} `)) return;
@@ -88,7 +92,7 @@ export class RecoveryRules {
     this.#refused = new Set();
   }
 
-  /** The current process logs a line. @param {string} message */
+  /** Called when the current process logs a line. @param {string} message */
   logged(message) {
     const { machine } = this.world;
     if (message.startsWith('[REDIS_REFUSING]')) this.#logged.set(machine, message);
@@ -96,8 +100,8 @@ export class RecoveryRules {
   }
 
   /**
-   * Calls `due` once a process has been able to reach Redis for `ms` on end, with `counts` true throughout. Gives up
-   * when the process ends or `applies` turns false.
+   * Calls `due` once a process has been able to reach Redis for `ms` continuously, with `counts` true throughout. Gives
+   * up when the process ends or `applies` turns false.
    *
    * @param {number} ms
    * @param {Machine} machine
@@ -107,7 +111,7 @@ export class RecoveryRules {
     const { world } = this;
     const { scheduler, plan, nodes } = world;
     const roundTripMs = plan.slow > 0 ? 2 * plan.slowMs : 0;
-    // Where any command may time out, no deadline holds.
+    // If any command can time out, no deadline applies.
     if (world.store || roundTripMs > TIMEOUT_MS) return;
     let since = scheduler.now;
     const poll = () => {

@@ -11,19 +11,19 @@ import { redlockTaskPlanOf, taskPlanOf } from './tasks/plan.mjs';
  * @typedef {import('./plan.mjs').Plan} Plan
  */
 
-/** How often it says how far it is, in ms. */
+/** The interval between progress reports, in ms. */
 const SAYS_MS = 10_000;
 
-/** How much of the trace is printed: its end, where something is broken. */
+/** How many lines to print from the end of the trace, where the violation is. */
 const LINES = 150;
 
 /**
  * @typedef {object} Search
  * @property {Library} library
- * @property {number} seed the first one
+ * @property {number} seed the first seed
  * @property {number} ms
- * @property {number} [seeds] how many at most
- * @property {number} [ticks] how many of a scheduled task; replaces the callers and the time limit
+ * @property {number} [seeds] the maximum number of seeds
+ * @property {number} [ticks] how many ticks of a scheduled task to play; replaces the callers and the time limit
  * @property {'usual' | 'mixed'} [calls]
  * @property {import('./plan.mjs').Topology} [topology]
  * @property {(line: string) => void} said
@@ -31,9 +31,9 @@ const LINES = 150;
  * @typedef {object} Found
  * @property {number} seeds
  * @property {number} acquired
- * @property {string[]} ticks the result of each
+ * @property {string[]} ticks the result of each tick
  * @property {number} cpuMs
- * @property {number} history tells apart what happened
+ * @property {number} history a digest of all runs' histories
  * @property {{ plan: Plan, kind: string, what: string }} [broken]
  */
 
@@ -70,7 +70,7 @@ async function search({ library, seed, ms, seeds = Infinity, ticks, calls, topol
 }
 
 /**
- * Simulates, and explains what it finds.
+ * Runs the simulation, and explains any violation that it finds.
  *
  * @param {ReturnType<import('./options.mjs').readOptions>} options
  * @param {(line: string) => void} said
@@ -118,7 +118,13 @@ async function explain(library, { plan, kind }, said) {
   );
 }
 
-/** Plays a plan, and tells how it ends. @param {Library} library @param {Plan} plan @param {(line: string) => void} said */
+/**
+ * Plays a plan, and prints the end of its trace.
+ *
+ * @param {Library} library
+ * @param {Plan} plan
+ * @param {(line: string) => void} said
+ */
 async function replay(library, plan, said) {
   const { violations, trace } = await play(library, plan, true);
   for (const line of trace.slice(-LINES)) said(line);

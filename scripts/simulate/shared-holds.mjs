@@ -4,7 +4,7 @@ import { ALONE, ENTERED, Violation } from './ledger.mjs';
  * @typedef {import('./callers.mjs').Caller} Caller
  * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
  *
- * @typedef {object} Entry of a caller into a shared hold, in ms of the true time
+ * @typedef {object} Entry a caller's entry into a shared hold; times are in ms of true time
  * @property {number} askedAt
  * @property {number} enteredAt Infinity until the caller knows that it's in
  *
@@ -13,12 +13,23 @@ import { ALONE, ENTERED, Violation } from './ledger.mjs';
  * @property {Entry[]} entries
  */
 
-/** Takes a lock and lets other processes into it. @param {Caller} caller @param {import('./operations.mjs').Request} request */
+/**
+ * Acquires a lock and lets other processes join it.
+ *
+ * @param {Caller} caller
+ * @param {import('./operations.mjs').Request} request
+ */
 export async function share(caller, { key, ttl, options }) {
   await enter(caller, { ttl, entries: [] }, caller.client.acquire(key, options));
 }
 
-/** Works in a shared hold. A guest may invite guests of its own. @param {Caller} caller @param {SharedHold} shared @param {Promise<LockHandle>} entering */
+/**
+ * Works in a shared hold. A guest may invite guests of its own.
+ *
+ * @param {Caller} caller
+ * @param {SharedHold} shared
+ * @param {Promise<LockHandle>} entering
+ */
 async function enter(caller, shared, entering) {
   const { world } = caller;
   const isGuest = shared.entries.length > 0;
@@ -28,7 +39,7 @@ async function enter(caller, shared, entering) {
   entry.enteredAt = world.scheduler.now;
   let keeps = false;
   await caller.criticalSection(lock, isGuest ? ENTERED : ALONE, async () => {
-    // All processes may have left before the next one has started.
+    // There may be no node to invite: all can exit before the next one starts.
     if (lock.held && world.nodes.length > 0 && (!isGuest || caller.random() < 0.3)) {
       keeps = caller.random() < 0.5;
       const text = lock.serialize(keeps ? { keep: 200 } : {});
@@ -50,7 +61,7 @@ function invite(caller, shared, text) {
 }
 
 /**
- * `keep` applies if, and only if, nobody has joined after the caller got in.
+ * Releases the lock, and checks that `keep` applies if and only if nobody joined after the caller entered.
  *
  * @param {Caller} caller @param {LockHandle} lock @param {Entry} own @param {SharedHold} shared
  */

@@ -1,11 +1,11 @@
 import { ALONE, Violation } from './ledger.mjs';
 
-/** What a run throws if it ends well after it has lost its lock. */
+/** Thrown by a run that ends some time after losing its lock. */
 class EndedLate extends Error {}
 
 /**
- * Shares a run with the other callers of its process. Some runs outlast their lock, and those who only joined them must
- * not wait for their end.
+ * Shares a run with other callers in the same process. If the run outlasts its lock, the callers that joined it must
+ * not wait for it to end.
  *
  * @param {import('./callers.mjs').Caller} caller
  * @param {import('./operations.mjs').Request} request

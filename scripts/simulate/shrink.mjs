@@ -5,17 +5,17 @@ import { play } from './play.mjs';
  * @typedef {import('./library.mjs').Library} Library
  */
 
-/** How often a smaller plan is played, each time with other chances, before it counts as one that goes well. */
+/** How many seeds to try on a smaller plan before it counts as passing. */
 const TRIES = 12;
 
 /**
- * Looks for a smaller plan that breaks the same kind of rule: fewer clients, callers, keys, operations and faults, and less time.
- * It always finds the same one.
+ * Looks for a smaller plan that breaks the same kind of rule: fewer clients, callers, keys, operations and faults, and
+ * less time. The search is deterministic.
  *
  * @param {Library} library
  * @param {Plan} plan
  * @param {string} kind of the violation
- * @param {number} [most] how many runs that may take
+ * @param {number} [most] the maximum number of runs
  */
 export async function shrink(library, plan, kind, most = 300) {
   let runs = 0;
@@ -38,7 +38,12 @@ export async function shrink(library, plan, kind, most = 300) {
   }
 }
 
-/** The plans that lack one thing, those that lack most first. @param {Plan} plan @returns {Generator<Plan>} */
+/**
+ * Yields plans that are each reduced in one way, largest reductions first.
+ *
+ * @param {Plan} plan
+ * @returns {Generator<Plan>}
+ */
 function* smallerThan(plan) {
   const { ms, clients, callers, keys, operations, ttls, slow, lateGrants, clockError, aheadMs, faults } = plan;
   if (faults.length > 1) yield { ...plan, faults: faults.slice(0, faults.length >> 1) };

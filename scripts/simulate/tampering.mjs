@@ -3,7 +3,12 @@
  * @typedef {'lock is deleted' | 'lock expires' | 'queue is deleted'} Tampering
  */
 
-/** Changes a key's data directly, as an operator or eviction can. @param {World} world @param {import('./plan.mjs').Fault} fault */
+/**
+ * Changes a key's data directly, as an operator or eviction can.
+ *
+ * @param {World} world
+ * @param {import('./plan.mjs').Fault} fault
+ */
 export function tamper(world, { kind, pick }) {
   const { plan, scheduler, home, servers } = world;
   const keys = plan.mixed?.keys ?? [];
@@ -14,7 +19,12 @@ export function tamper(world, { kind, pick }) {
   return `"${key}": its ${kind}`;
 }
 
-/** @param {World} world @param {import('./redis/server.mjs').RedisServer} server @param {string} name @param {Tampering} kind */
+/**
+ * @param {World} world
+ * @param {import('./redis/server.mjs').RedisServer} server
+ * @param {string} name
+ * @param {Tampering} kind
+ */
 function inRedis(world, server, name, kind) {
   const { data } = server;
   if (kind === 'queue is deleted') return void data.entries.delete(`${name}:queue`);
@@ -40,7 +50,7 @@ function inMemory({ store, ledger, library }, key, kind) {
   if (hold && kind === 'lock expires') holds.put(key, { member: hold.member, token: hold.token, expiresAt });
   else holds.remove(key);
   for (const holder of shares.holdersOf(key)) {
-    // A grant that ends unconfirmed would cost the other callers of its client their places.
+    // Mark the grant as confirmed, or its expiry would drop the client's other callers from the queue.
     if (kind === 'lock expires') shares.scheduleExpiry(key, Object.assign(holder, { expiresAt, confirmed: true }));
     else shares.remove(key, holder);
   }

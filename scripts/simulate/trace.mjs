@@ -1,19 +1,22 @@
 import { inspect } from 'node:util';
 
-/** How a client calls itself: its host, its process and 128 random bits. */
+/** Matches a client's instance ID: its host, its process ID and 128 random bits. */
 const INSTANCE = /[\w.-]+-\d+-[0-9a-f]{32}/g;
 
-/** What is sent all the time and says nothing about locks. */
+/** Frequent commands that the trace omits, because they say nothing about locks. */
 const SILENT = ['SCRIPT', 'INFO', 'time'];
 
-/** What happened in a run, one line each, for somebody who wants to understand it. */
+/** A readable log of a run, with one line per event. */
 export class Trace {
   /** @type {string[]} */
   lines = [];
-  /** The machines, by what their clients call themselves. @type {Map<string, string>} */
+  /** Machine names, keyed by their clients' instance IDs. @type {Map<string, string>} */
   #names = new Map();
 
-  /** @param {import('./world/scheduler.mjs').Scheduler} scheduler @param {Map<string, string>} scripts their names, by their Lua */
+  /**
+   * @param {import('./world/scheduler.mjs').Scheduler} scheduler
+   * @param {Map<string, string>} scripts script names, keyed by Lua source
+   */
   constructor(scheduler, scripts) {
     this.scheduler = scheduler;
     this.scripts = scripts;
@@ -26,7 +29,7 @@ export class Trace {
   }
 
   /**
-   * A server has answered a command.
+   * Logs a command and the server's reply.
    *
    * @param {import('./world/network.mjs').Line} line
    * @param {string} name

@@ -1,7 +1,7 @@
 const dist = new URL('../../../apps/flash-sale/dist/', import.meta.url);
 
 /**
- * A module of the built app: the same one that the app itself gets, so what is changed in it is changed in the app.
+ * Imports a module of the built app. The app gets the same instance, so patching the module patches the app.
  *
  * @param {string} path
  * @returns {Promise<any>}

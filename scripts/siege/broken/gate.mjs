@@ -1,4 +1,4 @@
-// Loaded before the app: its gate reads first and writes a moment later, as if nobody else did.
+// Loaded before the app. Adds a race to the gate, which now reads first and writes a moment later.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { moduleOfApp } from './app.mjs';
 

@@ -1,4 +1,4 @@
-// Loaded before the app: its reconciler opens gates, and that is all it does.
+// Loaded before the app. Makes the reconciler do nothing but open gates.
 import { moduleOfApp } from './app.mjs';
 
 const { Reconciler } = await moduleOfApp('queued/reconciler.js');

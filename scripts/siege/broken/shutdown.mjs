@@ -1,4 +1,5 @@
-// Loaded before the app: on SIGTERM it refuses locks for a while, though its server and its worker still take work.
+// Loaded before the app. Makes the app refuse locks for a while after SIGTERM, while its server and its worker still
+// accept work.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockService } from 'nestjs-redis-lock';
 

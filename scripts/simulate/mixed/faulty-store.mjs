@@ -6,7 +6,7 @@
 const DELAYS_MS = [5, 50, 300, 700];
 
 /**
- * Loses or delays single commands, replies and grants. Unlike on the network, they can overtake each other.
+ * Drops or delays individual commands, replies and grants. Unlike on the network, they can overtake each other.
  *
  * @param {import('./mixed-world.mjs').MixedWorld} world
  * @param {LockStore & Required<Pick<LockStore, 'holders' | 'reduce'>>} inner

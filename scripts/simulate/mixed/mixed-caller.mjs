@@ -13,13 +13,13 @@ import { COMMAND_TIMEOUT_MS, LONG_WAIT_MS } from './waiting-rules.mjs';
  * @property {import('nestjs-redis-lock').LockOptions & Call['options'] & { minHold: number }} options
  */
 
-/** A caller that draws every option of a call, and extends, downgrades and re-enters its locks. */
+/** A caller that picks every option at random, and extends, downgrades and re-enters its locks. */
 export class MixedCaller extends Caller {
   get #world() {
     return /** @type {import('./mixed-world.mjs').MixedWorld} */ (this.world);
   }
 
-  /** Equal calls come in bursts, so that locks are handed over within a client. @override */
+  /** Makes identical calls in bursts, to cause local hand-overs. @override */
   async act() {
     const request = this.#draw(this.any(this.#world.mixed.keys));
     await Promise.all(Array.from({ length: this.any([1, 1, 2, 4]) }, () => this.#call(request)));
@@ -105,7 +105,7 @@ export class MixedCaller extends Caller {
     rules.acquired(call, token);
     if (!isEntered) world.checkUnique(key, token);
     rules.held.set(lock, this.node);
-    // It may outlive this lock.
+    // The nested call may outlive this lock.
     const nested = lock.held && this.random() < 0.15 ? this.#call(this.#draw(key), lock) : undefined;
     if (this.random() < 0.7) await world.sleep(this.random() < 0.03 ? 400 : this.any([1, 10, 40]));
     if (lock.held && this.random() < 0.15) await this.#tolerate(lock.extend(this.any(world.plan.ttls)));

@@ -14,7 +14,7 @@ const CHECK_EVERY_MS = 50;
 /** A world whose callers combine options at random, on one Redis or in memory. */
 export class MixedWorld extends World {
   rules = new WaitingRules(this);
-  /** By the names of their nodes. @type {Map<string, FaultyStore>} */
+  /** The stores, keyed by node name. @type {Map<string, FaultyStore>} */
   #stores = new Map();
   /** @type {Set<string>} */
   #tokens = new Set();
@@ -65,7 +65,12 @@ export class MixedWorld extends World {
     return /** @type {FaultyStore} */ (this.#stores.get(name));
   }
 
-  /** Holders that share a key have different tokens too. @param {string} key @param {number} token */
+  /**
+   * Checks that no token is used twice for a key, even by holders that share the key.
+   *
+   * @param {string} key
+   * @param {number} token
+   */
   checkUnique(key, token) {
     const what = `token ${token} of "${key}"`;
     if (this.#tokens.has(what)) this.violated(new Violation('order', `${what} is used twice`));

@@ -4,16 +4,21 @@ import { planOf } from '../plan.mjs';
 /**
  * @typedef {object} MixedPlan
  * @property {string[]} keys `pool` is a semaphore, `doc` a read/write lock, and any other a plain lock
- * @property {boolean} expiries whether callers use `minHold` and `renew: false`, whose end sends no message
- * @property {number} storeFaults the part of the commands, replies and grants that is lost or late
+ * @property {boolean} expiries whether callers use `minHold` and `renew: false`, which let locks expire without
+ *   notifying waiters
+ * @property {number} storeFaults the fraction of commands, replies and grants that are dropped or delayed
  */
 
-/** Faults that cost no waiter its place or its grant. @type {import('../plan.mjs').Fault['kind'][]} */
+/**
+ * Faults that never make a waiter lose its queue position or its grant.
+ *
+ * @type {import('../plan.mjs').Fault['kind'][]}
+ */
 export const HARMLESS = ['replace', 'server forgets scripts'];
 
 /**
- * The plan of a seed whose callers combine options at random. Clocks are right and no process stops, so that the order
- * and the duration of every wait can be judged.
+ * Builds a plan in which callers combine options at random. Clocks are exact and no process pauses, so that the order
+ * and duration of every wait can be checked.
  *
  * @param {number} seed
  * @param {import('../plan.mjs').Topology} [topology]

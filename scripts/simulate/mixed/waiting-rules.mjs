@@ -2,15 +2,15 @@ import { describe, Violation } from '../ledger.mjs';
 import { HARMLESS } from './plan.mjs';
 
 /**
- * @typedef {object} Call for a lock; times are in ms of the true time
+ * @typedef {object} Call a call to acquire a lock; times are in ms of true time
  * @property {string} name
  * @property {import('../world/world.mjs').Node} node
  * @property {string} key
  * @property {{ wait: number, fair: boolean, maxWaiters?: number }} options
  * @property {import('nestjs-redis-lock').LockHandle} [outer] the lock that a nested call runs in
- * @property {number} number its place among all calls
+ * @property {number} number the call's sequence number
  * @property {number} calledAt
- * @property {number} [queuedAfter] how many calls had been made when the store confirmed its place
+ * @property {number} [queuedAfter] how many calls had been made when the store confirmed that this one was queued
  * @property {number} [abortedAt]
  * @property {{ name: string, token: number }[]} passedBy later calls that got the lock first
  */
@@ -20,7 +20,7 @@ export const COMMAND_TIMEOUT_MS = 500;
 /** A caller with this `wait` must get its lock. */
 export const LONG_WAIT_MS = 50_000;
 
-/** Judges in which order callers are served, why they are rejected, and how long either takes. */
+/** Checks the order in which callers acquire, why they are rejected, and how long they wait. */
 export class WaitingRules {
   /** @type {Set<Call>} */
   waiting = new Set();
@@ -38,14 +38,19 @@ export class WaitingRules {
     this.world = world;
   }
 
-  /** How long a free lock may take to reach a waiter, and unused data to go, in ms. */
+  /** How long a free lock may take to reach a waiter, and unused keys to disappear, in ms. */
   get stallMs() {
     const { POLL_CAP_MS, GRANT_CONFIRM_MS } = this.world.library.port;
     if (!this.#isUndisturbedSince(0)) return GRANT_CONFIRM_MS + 3 * POLL_CAP_MS;
     return this.hasExpiries ? 2 * POLL_CAP_MS : POLL_CAP_MS - 100;
   }
 
-  /** Callers that are admitted together may hear of it in any order, so their tokens decide. @param {Call} call @param {number} token */
+  /**
+   * Checks fairness by token, because callers that are admitted together may be notified in any order.
+   *
+   * @param {Call} call
+   * @param {number} token
+   */
   acquired(call, token) {
     const { name, key, options, outer } = call;
     this.#progressAt = this.world.scheduler.now;
@@ -81,7 +86,7 @@ export class WaitingRules {
   /** @param {Call} one @param {Call} other */
   #isAhead(one, other) {
     if (one.queuedAfter === undefined) return false;
-    // A command whose script the server has forgotten is sent again, behind later ones.
+    // If the server has lost a script, the client resends the command, which then arrives after later ones.
     const isInOrder = one.node === other.node && !this.#faults.some(({ kind }) => kind === 'server forgets scripts');
     return (isInOrder ? one.number : one.queuedAfter) < other.number;
   }
@@ -95,16 +100,20 @@ export class WaitingRules {
       LOCK_TIMEOUT: wait < LONG_WAIT_MS && scheduler.now - calledAt >= wait - 2,
       LOCK_ABORTED: abortedAt !== undefined,
       LOCK_SHUTDOWN: this.closedAt.has(node),
-      // An upgrade, or more permits than there are.
+      // A nested call asked for an upgrade, or for more permits than exist.
       LOCK_ARGUMENT: outer !== undefined && (key === 'pool' || key === 'doc'),
       LOCK_LOST: outer?.lost !== undefined,
-      // A caller that has time and a place keeps trying.
+      // A caller with a long wait and a place in the queue retries instead.
       LOCK_UNAVAILABLE: wait < LONG_WAIT_MS || maxWaiters !== undefined || outer !== undefined,
     };
     return library.isLockError(error) && expected[error.code];
   }
 
-  /** A broken connection counts for the rest of the run. @param {number} since */
+  /**
+   * Whether no harmful fault has occurred since a time. A cut connection counts for the rest of the run.
+   *
+   * @param {number} since
+   */
   #isUndisturbedSince(since) {
     if (this.world.mixed.storeFaults > 0) return false;
     return this.#faults.every(({ kind, at }) => HARMLESS.includes(kind) || (kind !== 'cut' && at < since));

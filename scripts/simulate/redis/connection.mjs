@@ -10,12 +10,12 @@ import { PHASE } from '../world/scheduler.mjs';
  * @typedef {{ name: string, args: readonly import('./server.mjs').Arg[], resolve: (answer: unknown) => void, reject: (error: Error) => void }} Command
  */
 
-/** What ioredis says about a command that it can't send, and about one that was under way when the connection broke. */
+/** The ioredis error messages for a command that can't be sent, and for one in flight when the connection broke. */
 const NOT_WRITABLE = "Stream isn't writeable and enableOfflineQueue options is false";
 const BROKEN =
   'Reached the max retries per request limit (which is 0). Refer to "maxRetriesPerRequest" option for details.';
 
-/** The socket of a connection, as far as the library looks at it. */
+/** The parts of a socket that the library uses. */
 class Stream {
   bytesRead = 0;
   connecting = true;
@@ -39,14 +39,14 @@ class Stream {
 }
 
 /**
- * A client that the library takes for one of ioredis, connected to a simulated server. It behaves as ioredis does with the
- * options that the library sets: nothing is queued, nothing is sent again, and it connects again for ever.
+ * A fake ioredis client, connected to a simulated server. It behaves as ioredis does with the library's options: it
+ * never queues or resends a command, and it reconnects forever.
  */
 export class SimulatedRedis extends EventEmitter {
   /** @type {Status} */
   status = 'wait';
   stream = new Stream(() => undefined);
-  /** The commands that wait for their answers. @type {Set<Command>} */
+  /** The commands that await a reply. @type {Set<Command>} */
   #unanswered = new Set();
   /** @type {Line | undefined} */
   #line;
@@ -57,9 +57,9 @@ export class SimulatedRedis extends EventEmitter {
 
   /**
    * @param {Network} network
-   * @param {() => RedisServer} server who answers at the address
+   * @param {() => RedisServer} server returns the server that is currently at the address
    * @param {Record<string, any>} options
-   * @param {Machine} [machine] absent: it is only there to be duplicated
+   * @param {Machine} [machine] omitted for a client that exists only to be duplicated
    */
   constructor(network, server, options, machine) {
     super();
@@ -70,7 +70,7 @@ export class SimulatedRedis extends EventEmitter {
     if (machine) this.#connect();
   }
 
-  /** By this method, the library knows a client of ioredis. */
+  /** The library recognizes an ioredis client by this method. */
   defineCommand() {}
 
   /** @param {object} override */
@@ -201,7 +201,7 @@ export class SimulatedRedis extends EventEmitter {
     this.emit('end');
   }
 
-  /** ioredis tells its status a tick later. @param {Status} status */
+  /** Sets the status, and emits it asynchronously, as ioredis does. @param {Status} status */
   #is(status) {
     this.status = status;
     this.#soon(() => this.emit(status));

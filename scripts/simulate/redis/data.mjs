@@ -7,7 +7,7 @@ import { isRefusal, optionsOf, refuse, refuseAny } from './refusals.mjs';
  */
 
 /**
- * Who passes messages on.
+ * The server's pub/sub interface.
  *
  * @typedef {object} Messages
  * @property {(channel: string, message: string) => number} publish
@@ -15,9 +15,9 @@ import { isRefusal, optionsOf, refuse, refuseAny } from './refusals.mjs';
  */
 
 /**
- * The data of a Redis server, with the commands that the library's scripts use. They take and return what Lua does: lists
- * begin at 1, and false stands for nil. `test/campaigns/simulation/redis.serial.spec.ts` compares them with Redis.
- * Each refuses the options that it doesn't implement.
+ * The data of a Redis server, with the commands that the library's scripts use. The commands take and return Lua
+ * values: lists begin at 1, and false stands for nil. Each throws on options that it doesn't implement.
+ * `test/campaigns/simulation/redis.serial.spec.ts` compares the commands with real Redis.
  */
 export class RedisData {
   /** The server's clock in ms, which stands still while a script runs. */
@@ -31,7 +31,7 @@ export class RedisData {
     this.messages = messages;
   }
 
-  /** A copy, as a replica has it. @param {Messages} messages */
+  /** Copies the data for a replica. @param {Messages} messages */
   clone(messages) {
     const copy = new RedisData(messages);
     for (const [key, { value, expiresAt }] of this.entries) {
@@ -47,7 +47,7 @@ export class RedisData {
     return [...this.entries.keys()].filter((key) => this.#find(key));
   }
 
-  /** What `redis.pcall` does with a command. @param {() => unknown} call */
+  /** Runs a command as `redis.pcall` does. @param {() => unknown} call */
   pcall(call) {
     try {
       return call();
@@ -263,12 +263,17 @@ export class RedisData {
   }
 }
 
-/** @param {unknown} value a text, or a number that Lua passes to a command */
+/** @param {unknown} value a string, or a number that Lua passes to a command */
 function textOf(value) {
   return typeof value === 'string' ? value : String(value);
 }
 
-/** Refuses what is no number, such as the exclusive bound `(1`. @param {string} command @param {unknown} word */
+/**
+ * Parses a score. Throws on anything but a number, such as the exclusive bound `(1`.
+ *
+ * @param {string} command
+ * @param {unknown} word
+ */
 function scoreOf(command, word) {
   const score = typeof word === 'number' ? word : Number(String(word).replace(/inf$/, 'Infinity'));
   return Number.isNaN(score) ? refuse(command, word) : score;

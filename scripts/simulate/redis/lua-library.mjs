@@ -1,6 +1,6 @@
 import { regExpOf } from './lua-patterns.mjs';
 
-// What compiled scripts call. A table is an array whose first element is not used, so that the indexes are those of Lua.
+// The runtime for compiled scripts. A table is an array with an unused first element, so that indexes match Lua's.
 
 /** @typedef {string | number | boolean | undefined | readonly unknown[]} Value */
 
@@ -20,7 +20,10 @@ export function tonumber(value) {
   return Number.isNaN(converted) ? undefined : converted;
 }
 
-/** @param {unknown} value @returns {string} the operand of a concatenation: 14 digits of a number, as `%.14g` */
+/**
+ * @param {unknown} value
+ * @returns {string} the operand of a concatenation: a number keeps 14 digits, as with `%.14g`
+ */
 export function string(value) {
   if (typeof value === 'string') return value;
   if (typeof value !== 'number') throw new Error(`attempt to concatenate a ${type(value)} value`);
@@ -59,7 +62,14 @@ export function match(text, pattern) {
   return found.length > 1 ? found.slice(1) : [found[0]];
 }
 
-/** Where something begins. The end, which Lua returns as well, is not used by any script. @param {string} text @param {string} what @param {number} [_from] @param {boolean} [plain] */
+/**
+ * Returns the start of the match. Lua also returns the end, but no script uses it.
+ *
+ * @param {string} text
+ * @param {string} what
+ * @param {number} [_from]
+ * @param {boolean} [plain]
+ */
 export function find(text, what, _from, plain) {
   const at = plain ? text.indexOf(what) : text.search(patternOf(what));
   return at < 0 ? undefined : at + 1;

@@ -1,8 +1,8 @@
-/** What a letter behind `%` stands for, within a set. */
+/** The regular expression for each Lua character class, such as `%d`, as written inside a set. */
 const CLASSES = { d: '0-9', D: '\\D', w: 'a-zA-Z0-9', s: '\\s' };
 
 /**
- * The regular expression that matches what a Lua pattern matches, for the parts of the language that the scripts use.
+ * Converts a Lua pattern to a regular expression. Supports only the syntax that the scripts use.
  *
  * @param {string} pattern
  * @throws if the pattern uses anything else

@@ -14,13 +14,12 @@ const MANY = ['unpack', 'pcall'];
 const SINGLE = ['find', 'gsub', 'sub', 'format'];
 
 /**
- * Compiles a script of the library into JavaScript, so that a simulation runs the very scripts that Redis runs, and runs
- * them fast. It knows the part of Lua that they use, and refuses everything else. `redis.call('GET', key)` becomes
- * `redis.GET(key)`.
+ * Compiles one of the library's scripts to JavaScript, so that the simulation runs the same scripts as Redis, and runs
+ * them fast. Supports only the subset of Lua that the scripts use. `redis.call('GET', key)` becomes `redis.GET(key)`.
  *
  * @param {string} source
  * @returns {CompiledScript}
- * @throws if the script uses something that no script has used so far
+ * @throws if the script uses Lua outside that subset
  */
 export function compileLua(source) {
   const { body } = luaparse.parse(source, { luaVersion: '5.1', comments: false, encodingMode: 'pseudo-latin1' });
@@ -28,7 +27,7 @@ export function compileLua(source) {
   return runInThisContext(`'use strict';\n(lib) => (redis, KEYS, ARGV) => {\n${text}\n};`)(library);
 }
 
-// This file is longer than the others: each method of the compiler needs the next one.
+// This file is longer than the others because the compiler's methods all depend on each other.
 
 /** The names that are visible in a block. */
 class Scope {
@@ -66,7 +65,7 @@ class Compiler {
     return text;
   }
 
-  /** A name of its own for each declaration, because Lua may declare one twice. @param {string} name */
+  /** Gives each declaration a unique name, because Lua allows redeclaring a name. @param {string} name */
   declare(name, isMulti = false) {
     const own = `${name}$${++this.declared}`;
     this.scope.names.set(name, { name: own, isMulti });
@@ -77,7 +76,7 @@ class Compiler {
   statement(node) {
     switch (node.type) {
       case 'LocalStatement': {
-        // A script looks for it in the places of Lua 5.1 and 5.4. Here it's in the library.
+        // Scripts look up `unpack` where Lua 5.1 and 5.4 keep it. Here, lua-library.mjs provides it.
         if (node.variables[0]?.name === 'unpack') return '';
         const values = this.values(node.init, node.variables.length);
         const names = node.variables.map(({ name }) => this.declare(name));
@@ -122,7 +121,7 @@ class Compiler {
     }
   }
 
-  /** Only `ipairs`. @param {luaparse.ForGenericStatement} node */
+  /** Supports only `ipairs`. @param {luaparse.ForGenericStatement} node */
   forEach({ iterators: [iterator], variables, body }) {
     if (iterator?.type !== 'CallExpression' || !isNamed(iterator.base, 'ipairs')) throw unknown(iterator);
     const table = this.value(/** @type {Expression} */ (iterator.arguments[0]));
@@ -151,7 +150,7 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
     return `const ${name} = (${names.join(', ')}) => {\nlet _;\n${text}${end}\n};`;
   }
 
-  /** @param {string[]} targets @param {string[] | string} values a text if it is an array with all of them */
+  /** @param {string[]} targets @param {string[] | string} values a string is code for an array of all values */
   assign(targets, values, keyword = '') {
     if (typeof values === 'string') {
       const list = `list$${++this.declared}`;
@@ -171,14 +170,19 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
     return nodes.map((node) => this.value(node));
   }
 
-  /** All values of some expressions, as an array. @param {Expression[]} nodes */
+  /** Compiles expressions to an array of all their values. @param {Expression[]} nodes */
   list(nodes) {
     const [only] = nodes;
     if (only && nodes.length === 1 && this.givesMany(only)) return this.many(only);
     return `[${this.spread(nodes)}]`;
   }
 
-  /** The same between the brackets of an array or a call. @param {Expression[]} nodes @returns {string} */
+  /**
+   * Like `list`, but without the brackets, for use inside an array or a call.
+   *
+   * @param {Expression[]} nodes
+   * @returns {string}
+   */
   spread(nodes) {
     return nodes
       .map((node, index) =>
@@ -187,7 +191,7 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
       .join(', ');
   }
 
-  /** Whether an expression can have more values than one. @param {Expression} node */
+  /** Whether an expression can yield multiple values. @param {Expression} node */
   givesMany(node) {
     if (node.type === 'VarargLiteral') return true;
     if (node.type !== 'CallExpression') return false;
@@ -201,7 +205,12 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
     return node.type === 'VarargLiteral' ? 'varargs' : this.call(/** @type {luaparse.CallExpression} */ (node));
   }
 
-  /** An expression as the condition of a branch: only nil and false are false. @param {Expression} node @returns {string} */
+  /**
+   * An expression as the condition of a branch: only nil and false are false.
+   *
+   * @param {Expression} node
+   * @returns {string}
+   */
   condition(node) {
     if (node.type === 'UnaryExpression' && node.operator === 'not') return `!(${this.condition(node.argument)})`;
     if (node.type === 'LogicalExpression') {
@@ -293,7 +302,7 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
   }
 }
 
-/** @param {Expression} node whether its value is true or false */
+/** Whether an expression always yields a boolean. @param {Expression} node */
 function isCondition(node) {
   if (node.type === 'BinaryExpression') return node.operator in COMPARISONS;
   return (node.type === 'UnaryExpression' && node.operator === 'not') || node.type === 'BooleanLiteral';

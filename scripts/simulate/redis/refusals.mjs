@@ -1,6 +1,6 @@
 /**
- * Refuses what the simulated Redis doesn't implement. It's a TypeError, unlike the errors that Redis replies with, so
- * neither `redis.pcall` nor the library can swallow it.
+ * Throws for a command or option that the simulated Redis doesn't implement. The error is a TypeError, unlike Redis's
+ * error replies, so neither `redis.pcall` nor the library can swallow it.
  *
  * @param {string} command
  * @param {readonly unknown[]} words
@@ -15,7 +15,11 @@ export function refuseAny(command, rest) {
   if (rest.length > 0) refuse(command, ...rest);
 }
 
-/** Goes by the name, because under Jest a compiled script has another TypeError class. @param {unknown} error */
+/**
+ * Compares the error's name, because under Jest a compiled script has a different TypeError class.
+ *
+ * @param {unknown} error
+ */
 export function isRefusal(error) {
   return /** @type {Error | undefined} */ (error)?.name === 'TypeError';
 }

@@ -11,8 +11,8 @@ const GROWING = ['SET', 'HSET', 'ZADD'];
 const WRITES = [...GROWING, 'DEL', 'HDEL', 'PEXPIRE', 'ZREM', 'ZPOPMIN'];
 
 /**
- * The data as one script or command sees it. A full server refuses only what can grow its memory, and lets a script
- * continue after any write, even one that changed nothing.
+ * Wraps the data so that it refuses the writes of one script or command. A server that is out of memory refuses only
+ * commands that can use more, and lets a script continue after any write, even one that changed nothing.
  *
  * @param {import('./data.mjs').RedisData} data
  * @param {Refusal | undefined} refusal

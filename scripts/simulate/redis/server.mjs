@@ -4,7 +4,7 @@ import { RedisData } from './data.mjs';
 import { optionsOf, refuse, refuseAny } from './refusals.mjs';
 import { refusingWrites, REPLIES } from './refused-writes.mjs';
 
-/** What the server says about itself. */
+/** The server's reply to INFO. */
 const INFO = 'redis_version:7.0.15\r\nrole:master\r\nloading:0\r\nmaxmemory_policy:noeviction\r\n';
 
 /** @typedef {{ lua: string, run: import('./lua.mjs').CompiledScript | undefined }} Known */
@@ -27,21 +27,25 @@ function digestOf(lua) {
 
 /** @typedef {string | number | undefined} Arg of a command */
 
-/** What a connection hears besides its answers. @typedef {{ hear(channel: string, message: string): void }} Subscriber */
+/**
+ * A connection that receives pub/sub messages.
+ *
+ * @typedef {{ hear(channel: string, message: string): void }} Subscriber
+ */
 
 /** A Redis server that runs the library's own scripts. */
 export class RedisServer {
   isUp = true;
-  /** Why it refuses writes, if it does. @type {import('./refused-writes.mjs').Refusal | undefined} */
+  /** Why the server refuses writes, if it does. @type {import('./refused-writes.mjs').Refusal | undefined} */
   refusal;
-  /** How long each connection needs for one argument of a command, in ms, so that callers can overload it. */
+  /** The time that each command argument takes on a connection, in ms. Lets callers overload the server. */
   argumentMs = 0;
   data = new RedisData(this);
   /** @type {Set<string>} */
   scripts = new Set();
   /** @type {Map<string, Set<Subscriber>>} */
   channels = new Map();
-  /** What its wall clock was set forward or back by, in ms. */
+  /** How far the server's wall clock has been stepped forward or back, in ms. */
   steppedMs = 0;
 
   /** @param {import('../world/machine.mjs').Machine} machine */
@@ -49,7 +53,11 @@ export class RedisServer {
     this.machine = machine;
   }
 
-  /** Reads its clock. Nothing expires between two commands of one script. @param {number} now in ms of the true time */
+  /**
+   * Updates the time that commands see. Nothing expires between two commands of one script.
+   *
+   * @param {number} now in ms of true time
+   */
   tick(now) {
     const us = Math.floor((this.machine.wallAt(now) + this.steppedMs) * 1_000);
     this.data.nowUs = us;
@@ -57,13 +65,13 @@ export class RedisServer {
   }
 
   /**
-   * Runs a command, and returns its answer as ioredis gives it.
+   * Runs a command, and returns the reply as ioredis would.
    *
    * @param {string} name
    * @param {readonly Arg[]} args
-   * @param {number} now in ms of the true time
+   * @param {number} now in ms of true time
    * @param {Subscriber} connection
-   * @throws the error that the server answers, or a TypeError for what it doesn't implement
+   * @throws the server's error reply, or a TypeError for anything unimplemented
    */
   run(name, args, now, connection) {
     switch (name.toLowerCase()) {
@@ -107,12 +115,12 @@ export class RedisServer {
     return answerOf(command.apply(this.data, args.map(String)));
   }
 
-  /** The Lua of a script. @param {string} digest */
+  /** The Lua source of a script. @param {string} digest */
   sourceOf(digest) {
     return known.get(digest)?.lua ?? '';
   }
 
-  /** The server has noticed that a connection is closed. @param {Subscriber} connection */
+  /** Removes the subscriptions of a closed connection. @param {Subscriber} connection */
   forget(connection) {
     for (const [channel, subscribers] of this.channels) {
       if (subscribers.delete(connection) && subscribers.size === 0) this.channels.delete(channel);
@@ -146,7 +154,12 @@ export class RedisServer {
   }
 }
 
-/** Turns what a script returns into an answer: a table ends at its first nil, and numbers lose their fraction. @param {unknown} value @returns {unknown} */
+/**
+ * Converts a script's return value to a reply: a table ends at its first nil, and numbers are truncated.
+ *
+ * @param {unknown} value
+ * @returns {unknown}
+ */
 function answerOf(value) {
   if (typeof value === 'string') return value;
   if (typeof value === 'number') return Math.trunc(value);

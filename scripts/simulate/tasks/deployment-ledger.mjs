@@ -3,14 +3,14 @@ import { EPOCH_MS } from '../world/world.mjs';
 
 /**
  * @typedef {import('./deployment-plan.mjs').Version} Version
- * @typedef {{ from: number, to: number }} Span in ms of the true time
+ * @typedef {{ from: number, to: number }} Span in ms of true time
  * @typedef {Span & { tick: number | undefined, isLast: boolean, outcome?: 'ok' | 'failed' | 'lost' }} Run
  */
 
-/** How wrong a node's clock is at most, in ms. */
+/** The maximum skew of a node's clock, in ms. */
 export const SKEW_MS = 3_000;
 
-/** What a task may take to show as overdue, or to be looked at by a node, in ms. */
+/** How long it may take until a task shows as overdue, or until a node checks it, in ms. */
 const NOTICE_MS = 10_000 + 2 * SKEW_MS + 1_000;
 
 /** How long the commands around a run take at most, in ms. */
@@ -24,15 +24,19 @@ function cooldownOf({ kind, period, options: { minHold = 0 } }) {
   return Math.max(minHold, kind === 'interval' ? 0.9 * period : 0);
 }
 
-/** Judges a task that changes, by what has really happened. It never reads the task's record. */
+/** Checks a task that changes across deployments against what really happened. Never reads the task's record. */
 export class DeploymentLedger {
-  /** What all nodes run, and since when; undefined while they differ. @type {{ version: Version, since: number, state: 'up' | 'down' | 'deleted' | 'removed' } | undefined} */
+  /**
+   * The version that all nodes run, and since when. Undefined while the nodes differ.
+   *
+   * @type {{ version: Version, since: number, state: 'up' | 'down' | 'deleted' | 'removed' } | undefined}
+   */
   calm;
   /** Pauses and cooldowns. @type {Span[]} */
   obstacles = [];
   /** @type {Run[]} */
   #runs = [];
-  /** What became of each tick that has fired. @type {Map<number, string>} */
+  /** The result of each tick that has fired. @type {Map<number, string>} */
   #ticks = new Map();
   /** When the nodes were last all down. */
   #downUntil = -1;
@@ -56,7 +60,11 @@ export class DeploymentLedger {
     if (!this.#ticks.has(tick)) this.#ticks.set(tick, 'not run, while deploying');
   }
 
-  /** A node has a version, which may cut the cooldown to its own. @param {Version} version */
+  /**
+   * Called when a node runs a version, which may shorten the current cooldown to that version's.
+   *
+   * @param {Version} version
+   */
   deployed({ kind, period }) {
     const ownMs = kind === 'interval' ? 0.9 * period : 0;
     this.#cooldownUntil = Math.min(this.#cooldownUntil, (this.#runs.at(-1)?.from ?? 0) + ownMs);
@@ -85,10 +93,15 @@ export class DeploymentLedger {
     this.#ticks.set(run.tick, isLate ? 'completed late, while deploying' : 'completed, while deploying');
   }
 
-  /** A due call runs, here or on another node, unless something is in its way. @param {Span} call @param {number} [tick] */
+  /**
+   * Checks that a call was skipped only because another node ran it, or a run, pause or cooldown blocked it.
+   *
+   * @param {Span} call
+   * @param {number} [tick]
+   */
   skipped({ from, to }, tick) {
     if (tick !== undefined && this.#runs.some((run) => run.tick === tick)) return;
-    // A tick that is due while a retry is pending gives way to it.
+    // A pending retry takes priority over a tick that becomes due.
     const runs = this.#runs.map((run) => ({
       ...run,
       to: run.isLast || run.outcome === 'ok' ? run.to : run.to + NOTICE_MS,
@@ -99,7 +112,11 @@ export class DeploymentLedger {
     this.#broken('vetoed', `the call at ${from.toFixed(0)} ms is skipped, with no run, pause or cooldown in its way`);
   }
 
-  /** Every node has made a call within one period. @param {number} remainingMs of the cooldown that Redis has now */
+  /**
+   * Checks that the cooldown fits the deployed version after one period, by which time every node has made a call.
+   *
+   * @param {number} remainingMs of the cooldown that Redis has now
+   */
   startCooldown(remainingMs) {
     if (this.calm?.state !== 'up') return;
     const { version, since } = this.calm;
@@ -108,7 +125,11 @@ export class DeploymentLedger {
     this.#broken('cooldown', `${remainingMs} ms are left of a cooldown, and the deployed code sets ${ownMs} ms`);
   }
 
-  /** Once things are calm, a task shows trouble exactly when something is undone. @param {string | undefined} state */
+  /**
+   * Checks that, after a deployment has settled, the task is unhealthy if and only if work is outstanding.
+   *
+   * @param {string | undefined} state
+   */
   listed(state) {
     if (this.calm?.state === 'down') this.#downUntil = this.now();
     if (this.calm?.state === 'removed') this.#removedAt = this.now();
@@ -122,7 +143,11 @@ export class DeploymentLedger {
     else this.#broken('false alarm', `the task is ${state}, although nothing is undone`);
   }
 
-  /** Undefined if either answer is right, as while a run is going. @param {NonNullable<DeploymentLedger['calm']>} calm */
+  /**
+   * Whether work is outstanding. Undefined if either answer is valid, such as during a run.
+   *
+   * @param {NonNullable<DeploymentLedger['calm']>} calm
+   */
   #isUndone({ version, since, state }) {
     const now = this.now();
     const last = this.#runs.findLast(({ from }) => from > this.#removedAt);
@@ -133,7 +158,7 @@ export class DeploymentLedger {
     }
     if (last?.outcome === 'failed') return last.isLast || undefined;
     const newest = Math.max(...this.#ticks.keys());
-    // A tick that was missed before an interval was deployed may show until that has run.
+    // A tick missed before the task became an interval may show as missed until the interval has run.
     const hasTicks = version.kind === 'cron' || last?.tick !== undefined;
     const isOpen = hasTicks && this.#ticks.get(newest)?.startsWith('not run');
     // The run of an interval doesn't make up for a tick.

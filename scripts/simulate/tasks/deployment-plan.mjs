@@ -1,29 +1,29 @@
 /**
- * @typedef {object} Version the task as one release of the application has it; times are in ms
+ * @typedef {object} Version the task as one release of the application defines it; times are in ms
  * @property {'cron' | 'interval'} kind
  * @property {number} period
  * @property {number} lateMs how long a call waits in a queue of the application after its job has fired
  * @property {{ minHold?: number, catchUp?: number, attempts?: number }} options
  *
- * @typedef {object} Step what happens once the last step has been calm for a while
+ * @typedef {object} Step a change that is made once the previous step has settled
  * @property {'deploy' | 'delete' | 'delete and remove' | 'all down'} kind
- * @property {number} version the one that is deployed afterwards
- * @property {number} nodeMs the time from one node to the next
+ * @property {number} version the index of the version that is deployed after the step
+ * @property {number} nodeMs the delay between one node and the next
  * @property {number} pauseMs how long the task is paused from the start of the step
- * @property {number} ms how long all of it takes
+ * @property {number} ms the duration of the whole step
  *
  * @typedef {object} DeploymentPlan
  * @property {Version[]} versions the nodes begin with the first
  * @property {Step[]} steps
  * @property {number} workMs how long a run takes at most
- * @property {number} throws the share of runs that throw
+ * @property {number} throws the fraction of runs that throw
  */
 
 /** Longer than a missed tick takes to be reported, in ms. */
 const CALM_MS = 150_000;
 
 /**
- * A task that changes. With three versions and six steps, most plans roll back too.
+ * Plans a series of deployments that change a task. With three versions and six steps, most plans include a rollback.
  *
  * @param {() => number} random
  * @param {number} nodes

@@ -15,16 +15,20 @@ const FAILURE = new Error('The export failed');
 /** How often the monitor lists the task, in ms. */
 const LOOK_MS = 7_000;
 
-/** By then, a node has started a tick that another one gave back, in ms. */
+/** How long a node may take to start a tick that another node gave back, in ms. */
 const TAKE_OVER_MS = 15_000;
 
 /** A world in which the task changes: other schedules and options are deployed node by node, and jobs are deleted. */
 export class DeploymentWorld extends World {
-  /** It keeps every task, so that the history doesn't depend on the garbage collector. @type {Map<Node, App>} */
+  /**
+   * Keeps every task referenced, so that the history doesn't depend on the garbage collector.
+   *
+   * @type {Map<Node, App>}
+   */
   #apps = new Map();
   /** A client without the task, as on the command line. @type {Node | undefined} */
   #monitor;
-  /** What a node that starts now runs. */
+  /** The version that newly started nodes run. */
   #version;
 
   /** @param {ConstructorParameters<typeof World>} args */
@@ -112,7 +116,7 @@ export class DeploymentWorld extends World {
   /** Waits for the calls that are under way, and for their retries. @param {Node['client']} client */
   async #remove(client) {
     await this.#pass(2 * TAKE_OVER_MS);
-    // `--library` may name a build without it.
+    // `--library` may point to a build without `removeTask`.
     return !this.isOver && 'removeTask' in client && client.removeTask(NAME);
   }
 

@@ -6,23 +6,24 @@ import { deploymentPlanOf } from './deployment-plan.mjs';
  * @typedef {object} TaskPlan the scheduled task that all nodes have; times are in ms
  * @property {number} period
  * @property {number} workMs how long a run takes at most
- * @property {number} throws the share of runs that throw
+ * @property {number} throws the fraction of runs that throw
  * @property {{ ttl: number, catchUp?: number, attempts?: number }} options
- * @property {{ at: number, kind: (typeof ACTIONS)[number], pick: number, share: number }[]} actions of whoever is on call
+ * @property {{ at: number, kind: (typeof ACTIONS)[number], pick: number, share: number }[]} actions what the operator
+ *   does
  *
- * @typedef {object} RedlockTaskPlan likewise on Redlock
+ * @typedef {object} RedlockTaskPlan the scheduled task that all nodes have, on Redlock
  * @property {'cron' | 'interval'} kind
  * @property {number} period
  * @property {number} workMs how long a run takes at most
  * @property {number} delayMs the longest fixed delay between a node and a server, each way
  */
 
-/** The ticks of one seed. */
+/** The number of ticks per seed. */
 const TICKS = 50;
 
 const NO_CALLERS = { callers: 0, keys: 0, operations: [], ttls: [] };
 
-/** Redis keeps its data through all of these: a task whose record is lost promises nothing. */
+/** None of these faults loses data in Redis, because a task has no guarantees once its record is lost. */
 const FAULTS = /** @type {const} */ ([
   'crash',
   'deployment',
@@ -39,8 +40,8 @@ const FAULTS = /** @type {const} */ ([
 const ACTIONS = /** @type {const} */ (['pause', 'pause until', 'resume', 'resume', 'run', 'run a tick', 'switch off']);
 
 /**
- * The plan of a seed whose nodes run a scheduled task instead of callers. In every third, the task changes, and
- * nothing else goes wrong, so that each skipped call and each alarm can be judged.
+ * Builds a plan in which nodes run a scheduled task instead of callers. For every third seed, deployments change the
+ * task and there are no faults, so that each skipped call and each alarm can be checked.
  *
  * @param {number} seed
  * @returns {import('../plan.mjs').Plan}
@@ -66,7 +67,7 @@ export function taskPlanOf(seed) {
   };
   if (options.catchUp && random() < 0.25) options.attempts = 1;
   if (random() < 0.5) options = { ttl: options.ttl };
-  // Some plans have nothing but clean shutdowns, which must not cost a tick that a node has claimed.
+  // Some plans have only clean shutdowns, which must not drop a tick that a node has claimed.
   const kinds = random() < 0.15 ? [/** @type {const} */ ('replace')] : FAULTS.filter(() => random() < 0.5);
   const faults = Array.from({ length: Math.floor(random() * (kinds.length === 1 ? 40 : 8 * kinds.length)) }, () => ({
     // Most of a period is idle, so faults aim at the commands that begin a run, and at the run.
@@ -100,8 +101,8 @@ export function taskPlanOf(seed) {
 }
 
 /**
- * The plan of a seed whose nodes fire a task together on Redlock, which splits votes. At most a minority of the servers
- * dies, and a round trip takes about half of `nodeTimeout` at most, so no fault excuses a dropped tick.
+ * Builds a plan in which nodes fire a task simultaneously on Redlock, which causes split votes. At most a minority of
+ * the servers dies, and a round trip takes at most about half of `nodeTimeout`, so no tick should be dropped.
  *
  * @param {number} seed
  * @returns {import('../plan.mjs').Plan}
@@ -127,7 +128,8 @@ export function redlockTaskPlanOf(seed) {
     slow: 1,
     slowMs: oneOf([0, 1, 4]),
     clockError: oneOf([0, 0.001]),
-    // A cooldown counts from the time in the token, so a token that is ahead lengthens it, and an interval skips a tick.
+    // A cooldown starts at the time in the token. A token ahead of the clock would extend the cooldown and make an
+    // interval skip a tick.
     aheadMs: 0,
     faults: faults.sort((one, other) => one.at - other.at),
     redlockTask: { kind, period, workMs, delayMs },

@@ -6,18 +6,18 @@ import { cronTimeOf } from './plan.mjs';
 
 const NAME = 'export';
 
-/** How much earlier or later than its work a run can have the lock, in ms: the default `nodeTimeout`. */
+/** How long a run can hold the lock before or after its work, in ms: the default `nodeTimeout`. */
 const SLACK_MS = 50;
 
-/** By then, the last tick has been retried and its run has ended, in ms. */
+/** Long enough for the last tick to be retried and finish its run, in ms. */
 const SETTLE_MS = 30_000;
 
-/** A world whose nodes fire one task at the same moments. Redlock keeps no task record, so only the runs are judged. */
+/** A world whose nodes fire one task simultaneously. Redlock keeps no task record, so only the runs are checked. */
 export class RedlockTaskWorld extends World {
   #task = /** @type {import('./plan.mjs').RedlockTaskPlan} */ (this.plan.redlockTask);
   #cooldownMs = this.#task.kind === 'interval' ? 0.9 * this.#task.period : 0;
 
-  /** Like the times of the runs, these are in ms since the world began. */
+  /** Tick times, like run times, are in ms since the simulation began. */
   #ticks = Array.from({ length: this.plan.ms / this.#task.period }, (_, index) => (index + 1) * this.#task.period);
 
   /** @type {{ tick: number, start: number, end: number }[]} */
@@ -53,7 +53,7 @@ export class RedlockTaskWorld extends World {
     const guarded = node.client.guard(NAME, work, kind === 'cron' ? { job: () => job } : { every: period });
     for (const tick of this.#ticks) {
       while (now() < tick) await this.sleep(tick - now());
-      // A majority always answers in time, so a rejection breaks the rule against unhandled ones.
+      // A majority always replies in time, so leave any rejection unhandled, which counts as a violation.
       void guarded.call(kind === 'cron' ? job : undefined, tick);
     }
     job.isActive = false;

@@ -12,13 +12,13 @@ const RECORD = `lock:{scheduler:${NAME}}:answer`;
 const SETTINGS = `lock:{scheduler-settings:${NAME}}:answer`;
 const FAILURE = new Error('The export failed');
 
-/** A tick must begin this soon after that has become possible, in ms. */
+/** Once a tick can start, it must start within this time, in ms. */
 const PROMISED_MS = 10_000;
 
-/** A node that fires retries for 30 s, and may be stopped meanwhile. In ms. */
+/** How late a tick may start, in ms. The node that fires it retries for 30 s, and may be paused meanwhile. */
 const LATEST_START_MS = 60_000;
 
-/** A fault that leaves nodes and Redis running is over after this, in ms. */
+/** The maximum duration of a fault that leaves the nodes and Redis running, in ms. */
 const FAULT_MS = 4_000;
 
 /** How often the world looks for a tick that is late, in ms. */
@@ -32,10 +32,10 @@ export class TaskWorld extends World {
   /** The pauses that Redis had when each node last got the task's lock. @type {Map<string, TickLedger['pauses']>} */
   #pausesAtGrant = new Map();
 
-  /** Until when the application has stopped its jobs, in the scheduler's time. */
+  /** When the application turns its jobs back on, in the scheduler's time. */
   #offUntil = 0;
 
-  /** Whether Redis knows the task. */
+  /** Whether Redis has stored the task's record or settings. */
   #isStored = false;
 
   /** @param {ConstructorParameters<typeof World>} args */
@@ -73,7 +73,7 @@ export class TaskWorld extends World {
     void this.#schedule(node);
   }
 
-  /** The schedule goes on without faults until each tick of the plan has a result. Returns those results. */
+  /** Continues the schedule without faults until each tick of the plan has a result. Returns those results. */
   async settle() {
     const { scheduler, ticks, violations } = this;
     const results = () => ticks.results(EPOCH_MS + this.plan.ms);
@@ -86,7 +86,7 @@ export class TaskWorld extends World {
     if (!ticks.record) this.violated(new Violation('silent', 'the task never got a record'));
     const left = silent();
     if (left) ticks.broken('silent', left.tick, 'was neither completed nor reported');
-    // The lock of the last tick rests for a minute, and must not count as left behind.
+    // The last tick's lock stays in Redis for a minute, and must not count as left behind.
     this.isOver = true;
     await scheduler.run(scheduler.now + PROMISED_MS, () => violations.length > 0);
     return results().map(({ result }) => result);
@@ -115,16 +115,20 @@ export class TaskWorld extends World {
         if (isOn()) this.#expect(guarded.call(job, call).finally(() => (call.isSettled = true)));
         else this.ticks.switchedOff(wallNow());
       }
-      // In steps, so that no timer outlives the world.
+      // Sleep in steps, so that no timer outlives the world.
       await this.sleep(Math.min(next - wallNow(), 30_000));
     }
   }
 
-  /** Only the work and the faults may make a call fail. @param {Promise<unknown>} call */
+  /**
+   * Reports a violation if a call rejects for any reason but its own work or a fault.
+   *
+   * @param {Promise<unknown>} call
+   */
   #expect(call) {
     const wasStored = this.#isStored;
     call.catch((/** @type {unknown} */ error) => {
-      // Until a task is stored, only the nodes whose job is on know it.
+      // Until a task is stored, only nodes with an active job know about it.
       if (!wasStored && String(error).includes('there is no task named')) return;
       // A node whose job is switched off asks the others to run a tick, and they may be stopped.
       if (String(error).includes('no node that has the task')) return;
@@ -135,7 +139,10 @@ export class TaskWorld extends World {
     });
   }
 
-  /** Pauses, resumes and runs the task through any node. After the plan, it keeps trying to end a pause. */
+  /**
+   * Acts as the operator: pauses, resumes and runs the task through any node. After the plan ends, keeps trying to
+   * resume a paused task.
+   */
   async #beOnCall() {
     const { period, actions } = this.task;
     const { scheduler, nodes, ticks } = this;
@@ -198,7 +205,7 @@ export class TaskWorld extends World {
     this.ticks.of(tick).returned.add(attempt);
   }
 
-  /** With `catchUp`, the latest tick must begin soon once a node is up, Redis answers and no run is in the way. */
+  /** With `catchUp`, checks that the latest tick starts promptly once a node and Redis are up and no run blocks it. */
   async #watchForLateTicks() {
     const { scheduler, ticks, nodes, servers } = this;
     const { period, options } = this.task;

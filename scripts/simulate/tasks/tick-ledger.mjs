@@ -5,23 +5,27 @@ import { Violation } from '../ledger.mjs';
  * @typedef {import('../../../libs/redis-lock/src/client/tasks/data/task-settings.js').TaskSettings} TaskSettings
  *
  * @typedef {object} Fate what became of a tick
- * @property {number} attempt the highest that began with a valid lease
+ * @property {number} attempt the highest attempt that began with a valid lease
  * @property {Set<number>} returned the attempts whose work returned
- * @property {{ attempt: number, forgotten: import('../recovery-rules.mjs').Forgotten }} [finished] the latest of those
- * @property {boolean} [isAskedFor] by hand, so that an attempt's number may not identify its run
+ * @property {{ attempt: number, forgotten: import('../recovery-rules.mjs').Forgotten }} [finished] the latest attempt
+ *   whose work returned
+ * @property {boolean} [isAskedFor] whether the tick was requested manually, in which case an attempt number might not
+ *   identify a run
  * @property {string} [completed] the run that Redis has recorded as successful
  * @property {'missed' | 'exhausted' | 'abandoned' | 'failed' | 'paused'} [reported]
- * @property {'overlapped' | 'switched off'} [explained] by the record
- * @property {boolean} [isRecorded] whether its start is. With the default options, a tick also runs if that write fails
- * @property {boolean} [wasLeft] whether a node has skipped it because another had it, and no run was in the way
+ * @property {'overlapped' | 'switched off'} [explained] why the tick didn't run, according to the record
+ * @property {boolean} [isRecorded] whether Redis recorded the tick's start. With the default options, a tick runs even
+ *   if that write fails
+ * @property {boolean} [wasLeft] whether a node skipped the tick because another node had claimed it, with no run
+ *   blocking it
  */
 
 /** How far apart the clocks of two new nodes are at most, in ms. */
 const SKEW_MS = 10_000;
 
-/** Judges what becomes of each tick, from the runs, the events, and every record that Redis stores. */
+/** Checks the outcome of each tick, using the runs, the events, and every record that Redis stores. */
 export class TickLedger {
-  /** The first tick after the task got its record. A new task catches up nothing. */
+  /** The first tick after the task's record was created. A new task doesn't catch up on earlier ticks. */
   first = Infinity;
   /** When the job last fired. That tick replaces earlier ones, even if the clock is set back afterwards. */
   firedAt = 0;
@@ -29,7 +33,7 @@ export class TickLedger {
   record;
   /** @type {TaskSettings['pauses']} */
   pauses = [];
-  /** Whether nothing but clean shutdowns happens. */
+  /** Whether clean shutdowns are the plan's only disruptions. */
   isCalm = false;
   /** @type {Map<number, Fate>} */
   #fates = new Map();
@@ -52,7 +56,7 @@ export class TickLedger {
     return this.task.options.attempts === undefined;
   }
 
-  /** Redis stores the settings. @param {TaskSettings} settings */
+  /** Called when Redis stores the settings. @param {TaskSettings} settings */
   configured({ pauses, declared, stoppedAt = 0 }) {
     this.pauses = pauses;
     if (!this.isPlain) return;
@@ -63,12 +67,12 @@ export class TickLedger {
     for (let tick = this.first; tick < (declared?.nextTick ?? 0); tick += period) {
       if (this.isPaused(tick)) this.of(tick).reported ??= 'paused';
     }
-    // Nodes see the lock of a run that has no end yet, and can't tell whether its node is alive.
+    // Nodes see the lock of an unfinished run, and can't tell whether its holder is alive.
     const running = this.record?.runs.find(({ ms, abandoned }) => ms === undefined && !abandoned);
     if (running) this.#explain(running.at, (declared?.nextTick ?? 0) - 1, 'overlapped');
   }
 
-  /** A node finds its job stopped, and doesn't know since when. @param {number} at */
+  /** Called when a node finds its job stopped. The node doesn't know when the job stopped. @param {number} at */
   switchedOff(at) {
     this.#explain(0, at, 'switched off');
   }
@@ -81,16 +85,16 @@ export class TickLedger {
     }
   }
 
-  /** Whether a pause covers a time. One without an end covers Infinity too. @param {number} at */
+  /** Whether a pause covers a time. An open-ended pause also covers Infinity. @param {number} at */
   isPaused(at) {
     return this.pauses.some(({ since, until }) => since <= at && (until === undefined || at < until));
   }
 
-  /** A run begins with a valid lease. @param {number} tick @param {number} attempt */
+  /** Called when a run begins with a valid lease. @param {number} tick @param {number} attempt */
   began(tick, attempt) {
     const fate = this.of(tick);
     if (tick % this.task.period !== 0) this.broken('invented', tick, 'is not in the schedule');
-    // With the default options, a late call runs whatever has been reported.
+    // With the default options, a late call runs even if its tick has been reported as missed.
     if (!this.isPlain && this.record?.missed?.tick === tick)
       this.broken('false report', tick, 'runs after it was recorded as missed');
     if (fate.completed) this.broken('twice', tick, 'runs again after it was recorded as completed');
@@ -101,18 +105,19 @@ export class TickLedger {
     fate.attempt = attempt;
   }
 
-  /** A node reports a run as abandoned. @param {number} tick @param {number} attempt */
+  /** Called when a node reports a run as abandoned. @param {number} tick @param {number} attempt */
   abandoned(tick, attempt) {
     const fate = this.of(tick);
     if (this.isPlain) fate.reported ??= 'abandoned';
     if (!fate.isAskedFor && fate.finished?.attempt === attempt) fate.finished.forgotten('it is reported as abandoned');
   }
 
-  /** Redis stores a record. @param {TaskRecord} record */
+  /** Called when Redis stores a record. @param {TaskRecord} record */
   stored(record) {
     const { period } = this.task;
     if (record.since && !this.record?.since) this.first = (Math.floor(record.since / period) + 1) * period;
-    // A resume by a clock that is behind can shorten a pause after the record has passed its ticks.
+    // Mark paused ticks as the record passes them: a resume from a node whose clock is behind can shorten the pause
+    // afterwards.
     for (let tick = record.tick; tick > (this.record?.tick ?? 0) && tick >= this.first; tick -= period) {
       if (this.isPaused(tick)) this.of(tick).reported ??= 'paused';
     }
@@ -125,13 +130,19 @@ export class TickLedger {
       const fate = this.of(tick);
       const run = by ? 'hand' : `attempt ${attempt} at ${at}`;
       fate.completed ??= run;
-      // Whoever is on call may repeat a tick.
+      // An operator may rerun a tick.
       if (!by && fate.completed !== run) this.broken('twice', tick, `was completed by ${fate.completed} and by ${run}`);
       if (!fate.returned.has(attempt)) this.broken('unfinished', tick, `is recorded, but ${run} never returned`);
     }
   }
 
-  /** A node reports ticks as missed. @param {number} first @param {number} last @param {number} now by its clock */
+  /**
+   * Called when a node reports ticks as missed.
+   *
+   * @param {number} first
+   * @param {number} last
+   * @param {number} now by the node's clock
+   */
   missed(first, last, now) {
     const { period, options } = this.task;
     if (Math.max(now, this.firedAt) - last < Math.min(period, options.catchUp ?? 0)) {
@@ -149,7 +160,7 @@ export class TickLedger {
     }
   }
 
-  /** A node gives a tick up. @param {number} tick @param {number} attempt */
+  /** Called when a node gives up on a tick. @param {number} tick @param {number} attempt */
   exhausted(tick, attempt) {
     if (attempt < (this.task.options.attempts ?? 1))
       this.broken('attempts', tick, `is given up after attempt ${attempt}`);

@@ -3,10 +3,10 @@ import { PHASE } from './scheduler.mjs';
 /** @typedef {typeof import('../../../libs/redis-lock/src/shared/time.js').time} Time */
 
 /**
- * Replaces the library's way to time and chance, so that all of it comes from the simulation: each machine hears its own
- * clock. Returns what puts everything back.
+ * Replaces the library's clocks, timers and randomness with simulated ones. Each machine reads its own clock. Returns a
+ * function that restores the originals.
  *
- * @param {Time} time of the copy of the library that is to be simulated
+ * @param {Time} time the `time` object of the library copy to simulate
  * @param {import('./scheduler.mjs').Scheduler} scheduler
  * @param {() => number} random
  */

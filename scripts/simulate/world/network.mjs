@@ -13,29 +13,33 @@ const TRIP_MS = { min: 0.05, max: 0.4 };
 /** How long a published message may be held up, in ms. */
 const LATE_GRANT_MS = 6_000;
 
-/** How long it takes until a server notices a closed connection, in ms, at most. */
+/** The longest time that a server takes to notice a closed connection, in ms. */
 const NOTICES_MS = 20;
 
-/** What is between the machines. Messages of one connection keep their order, as in TCP; those of two may overtake. */
+/** The simulated network. As in TCP, messages keep their order within a connection, but not across connections. */
 export class Network {
   /** @type {Set<Line>} */
   lines = new Set();
-  /** The part of the messages that are held up, and for how long, in ms, at most. */
+  /** The fraction of messages that are delayed, and the longest delay in ms. */
   slow = { share: 0, ms: 0 };
-  /** The part of the published messages that are held up for seconds, with all behind them. */
+  /** The fraction of published messages that are delayed by seconds, along with the messages behind them. */
   lateGrants = 0;
-  /** What is added to every round trip, in ms. */
+  /** The latency added to every round trip, in ms. */
   latencyMs = 0;
-  /** What is added each way between a client and a server, in ms. @type {Map<Machine, Map<RedisServer, number>>} */
+  /** The delay added each way between a client and a server, in ms. @type {Map<Machine, Map<RedisServer, number>>} */
   delays = new Map();
   /** @type {Set<(line: Line, to: Machine) => boolean>} */
   #partitions = new Set();
-  /** What waits for a partition to end, in order. @type {{ line: Line, to: Machine, arrived: () => void }[]} */
+  /**
+   * The messages that wait for a partition to end, in order.
+   *
+   * @type {{ line: Line, to: Machine, arrived: () => void }[]}
+   */
   #held = [];
 
   /** @type {import('../trace.mjs').Trace | undefined} */
   trace;
-  /** Sees each reply that reaches a client. @type {((line: Line, reply: unknown) => void) | undefined} */
+  /** Called with each reply that reaches a client. @type {((line: Line, reply: unknown) => void) | undefined} */
   onReply;
 
   /** @param {Scheduler} scheduler @param {() => number} random */
@@ -49,7 +53,12 @@ export class Network {
     return new Line(this, machine, server);
   }
 
-  /** When something arrives that is sent now, behind what was sent before. @param {Line} line @param {number} before */
+  /**
+   * The arrival time of a message sent now. It never overtakes an earlier message.
+   *
+   * @param {Line} line
+   * @param {number} before
+   */
   arrival({ machine, server }, before) {
     const { random, slow } = this;
     let ms = this.latencyMs / 2 + TRIP_MS.min + random() * (TRIP_MS.max - TRIP_MS.min);
@@ -59,8 +68,8 @@ export class Network {
   }
 
   /**
-   * Lets nothing through some lines, even new ones, and tells neither end. Returns what ends the partition; then
-   * everything arrives, since TCP sends it again.
+   * Blocks the matching connections, including new ones, without notifying either end. Returns a function that ends the
+   * partition. All blocked messages then arrive, because TCP retransmits them.
    *
    * @param {(line: Line, to: Machine) => boolean} separates
    */
@@ -85,7 +94,7 @@ export class Network {
 /** A connection of a machine to a server. */
 export class Line {
   isOpen = false;
-  /** Nothing arrives before this, in ms of the true time. */
+  /** Nothing arrives before this, in ms of true time. */
   heldUntil = 0;
   /** @type {() => void} */
   whenBroken = () => undefined;
@@ -94,7 +103,7 @@ export class Line {
   /** When the last message in each direction arrives. */
   #up = 0;
   #down = 0;
-  /** What the server knows it by. */
+  /** Represents this connection in the server's subscriptions. */
   #subscriber = {
     hear: (/** @type {string} */ channel, /** @type {string} */ message) => {
       const { random, lateGrants, scheduler } = this.network;
@@ -122,19 +131,23 @@ export class Line {
     });
   }
 
-  /** @param {string} name @param {readonly import('../redis/server.mjs').Arg[]} args @param {(answer: unknown) => void} answered */
+  /**
+   * @param {string} name
+   * @param {readonly import('../redis/server.mjs').Arg[]} args
+   * @param {(answer: unknown) => void} answered
+   */
   ask(name, args, answered) {
     this.#up += args.length * this.server.argumentMs;
     this.#toServer(() => {
       const { server } = this;
-      // A server that is down says nothing; whoever waits for it hears that its connections are broken.
+      // A server that is down doesn't reply. Its clients see their connections break instead.
       if (!server.isUp) return;
       /** @type {unknown} */
       let answer;
       try {
         answer = server.run(name, args, this.network.scheduler.now, this.#subscriber);
       } catch (error) {
-        // This isn't an error of Redis: a script does what the simulation doesn't know yet.
+        // This isn't a Redis error: a script uses something that the simulation doesn't implement.
         if (isRefusal(error)) throw error;
         answer = error;
       }
@@ -147,7 +160,7 @@ export class Line {
     });
   }
 
-  /** The client closes it. What it has sent before still arrives. */
+  /** Closes the connection from the client's side. Commands already sent still arrive. */
   close() {
     if (!this.isOpen) return;
     this.isOpen = false;
@@ -155,7 +168,7 @@ export class Line {
     this.#noticed();
   }
 
-  /** It breaks, so that answers which are under way are lost. */
+  /** Breaks the connection. Replies in flight are lost. */
   cut() {
     if (!this.isOpen) return;
     this.isOpen = false;
@@ -165,7 +178,7 @@ export class Line {
     scheduler.schedule(this.machine, PHASE.arrival, scheduler.now, () => this.whenBroken());
   }
 
-  /** The process behind it is dead. @param {boolean} isNoticed whether the server hears of it */
+  /** Drops the connection of a dead process. @param {boolean} isNoticed whether the server notices */
   die(isNoticed) {
     this.isOpen = false;
     this.network.lines.delete(this);

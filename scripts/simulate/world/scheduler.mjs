@@ -1,9 +1,9 @@
 import { Machine } from './machine.mjs';
 
-/** What comes first at the same moment, as in Node: due timers, then what has arrived, then immediates. */
+/** The order of simultaneous events, as in Node: due timers, then incoming messages, then immediates. */
 export const PHASE = { timer: 0, arrival: 1, immediate: 2 };
 
-/** Something that happens on a machine at a certain time. It is also what the library gets for a timer. */
+/** A callback that runs on a machine at a given time. It also serves as the library's timer handle. */
 export class ScheduledEvent {
   isOver = false;
   keepsAlive = true;
@@ -12,9 +12,9 @@ export class ScheduledEvent {
    * @param {Scheduler} scheduler
    * @param {Machine} machine
    * @param {number} phase
-   * @param {number} at in ms of the true time
+   * @param {number} at in ms of true time
    * @param {() => void} callback
-   * @param {number} ms of a timer
+   * @param {number} ms the delay, if the event is a timer
    */
   constructor(scheduler, machine, phase, at, callback, ms) {
     this.scheduler = scheduler;
@@ -42,7 +42,7 @@ export class ScheduledEvent {
   }
 
   refresh() {
-    // The heap finds it at its old time, and puts it back until the new one.
+    // The event stays in the heap at its old time. The scheduler then reinserts it at the new time.
     this.at = this.scheduler.dueIn(this.machine, this.ms);
     this.sleptMs = this.machine.sleptMs;
     if (this.isOver) {
@@ -57,7 +57,7 @@ export class ScheduledEvent {
     return this;
   }
 
-  /** The clock of its machine has stood still since it was scheduled. */
+  /** Postpones a timer by the time that its machine has been suspended since the timer was set. */
   wakeLater() {
     const { sleptMs } = this.machine;
     if (this.phase === PHASE.timer) this.at += sleptMs - this.sleptMs;
@@ -66,8 +66,8 @@ export class ScheduledEvent {
 }
 
 /**
- * Decides what happens next. There is one true time, which only this class knows; each machine has a clock of its own.
- * Everything that a event causes through promises is over before the next one begins.
+ * Runs events in order. Only this class knows the true time; each machine has its own clock. All promise callbacks that
+ * an event triggers run before the next event.
  */
 export class Scheduler {
   /** The true time in ms. */
@@ -81,7 +81,7 @@ export class Scheduler {
   };
   /** @type {ScheduledEvent[]} */
   #heap = [];
-  /** When each of them was put into the heap for. @type {number[]} */
+  /** The time that each event was due when it entered the heap. @type {number[]} */
   #times = [];
   #order = 0;
   #goal = 0;
@@ -91,14 +91,20 @@ export class Scheduler {
   #finish = () => undefined;
   #next = () => process.nextTick(this.#step);
 
-  /** Forgets everything that would still happen. */
+  /** Discards all pending events and resets the time. */
   reset() {
     this.now = this.happened = this.#order = 0;
     this.#heap = [];
     this.#times = [];
   }
 
-  /** @param {Machine} machine @param {number} phase @param {number} at @param {() => void} callback @param {number} [ms] */
+  /**
+   * @param {Machine} machine
+   * @param {number} phase
+   * @param {number} at
+   * @param {() => void} callback
+   * @param {number} [ms]
+   */
   schedule(machine, phase, at, callback, ms = 0) {
     const event = new ScheduledEvent(this, machine, phase, at, callback, ms);
     this.add(event);
@@ -106,7 +112,7 @@ export class Scheduler {
   }
 
   /**
-   * When a timer of a machine fires: Node counts whole ms of its clock, so it may be up to one early.
+   * When a machine's timer fires. Node counts whole ms, so a timer can fire up to 1 ms early.
    *
    * @param {Machine} machine
    * @param {number} ms
@@ -116,7 +122,12 @@ export class Scheduler {
     return Math.max(this.now, machine.timeOf(Math.floor(machine.monotonicAt(this.now)) + length) + machine.lateMs);
   }
 
-  /** Runs what happens until a time, or until it is done. @param {number} goal @param {() => boolean} [isDone] */
+  /**
+   * Runs events until the time `goal`, or until `isDone` returns true.
+   *
+   * @param {number} goal
+   * @param {() => boolean} [isDone]
+   */
   run(goal, isDone = () => false) {
     this.#goal = goal;
     this.#isDone = isDone;
@@ -128,12 +139,12 @@ export class Scheduler {
     );
   }
 
-  /** What would still happen on machines that run. */
+  /** The pending events of live machines. */
   get pending() {
     return this.#heap.filter(({ isOver, machine }) => !isOver && machine.isAlive);
   }
 
-  /** Runs code as if a machine did. @template T @param {Machine} machine @param {() => T} code */
+  /** Runs code with `machine` as the current machine. @template T @param {Machine} machine @param {() => T} code */
   as(machine, code) {
     const before = this.machine;
     this.machine = machine;
@@ -144,7 +155,7 @@ export class Scheduler {
     }
   }
 
-  /** Runs only the next thing that happens, however late. Returns whether there was one. */
+  /** Runs only the next event, however far off it is. Returns whether there was one. */
   runNext() {
     this.#goal = Infinity;
     const event = this.#take();
@@ -156,7 +167,7 @@ export class Scheduler {
     const event = this.#isDone() ? undefined : this.#take();
     if (!event) return this.#finish();
     this.#happen(event);
-    // Node runs all microtasks, however many there are, before the next tick that one of them asks for.
+    // Node drains all microtasks before it runs a `nextTick` callback that one of them has queued.
     queueMicrotask(this.#next);
   };
 
@@ -171,7 +182,7 @@ export class Scheduler {
     }
   }
 
-  /** The next thing that happens, if there is one before the goal. */
+  /** Removes and returns the next event, if one is due by the goal time. */
   #take() {
     for (;;) {
       const [first] = this.#heap;

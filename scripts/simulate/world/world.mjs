@@ -16,20 +16,20 @@ import { PHASE, Scheduler } from './scheduler.mjs';
  * @typedef {import('../plan.mjs').Plan} Plan
  * @typedef {import('nestjs-redis-lock').LockClient} LockClient
  *
- * @typedef {object} Node a process with its client; those that share a store in memory are on one machine
+ * @typedef {object} Node a process with its client; nodes that share a memory store run on one machine
  * @property {string} name
  * @property {Machine} machine
  * @property {LockClient} client
- * @property {Set<string>} busy what its callers are doing
+ * @property {Set<string>} busy the names of its active callers and runs
  */
 
-/** What all wall clocks show at the beginning, more or less. */
+/** The approximate start time of all wall clocks. */
 export const EPOCH_MS = Date.UTC(2026, 0, 1);
 
-/** How wrong the clocks may be: by how much, and how much faster they run than the true time. */
+/** The maximum offset and drift rate of a clock, relative to true time. */
 const CLOCK_ERROR = { ms: 2_000, rate: 0.004 };
 
-/** Where the highest token is kept. */
+/** The key that stores the highest token. */
 const FENCE = 'lock:fence';
 
 /** How many servers there are. */
@@ -42,21 +42,21 @@ export class World {
   nodes = [];
   /** @type {Violation[]} */
   violations = [];
-  /** Tells two histories apart. */
+  /** A hash of the run's history. */
   digest = 0x811c9dc5;
   isOver = false;
   /** Whether all clients have been told to close. */
   isClosing = false;
-  /** When the latest fault began, in ms of the true time. */
+  /** When the latest fault began, in ms of true time. */
   faultAt = 0;
   recovery = new RecoveryRules(this);
   isFailingOver = false;
-  /** No caller is interrupted before this, in ms of the true time. */
+  /** No caller is interrupted before this, in ms of true time. */
   interruptedUntil = 0;
   payments = new Payments();
   /** Processes that are shutting down. @type {Node[]} */
   leaving = [];
-  /** Where faults come from. */
+  /** The machine that injects faults. */
   environment = new Machine('environment');
   #machines = 0;
   #guests = 0;
@@ -65,7 +65,7 @@ export class World {
   constructor(library, plan, records = false) {
     this.library = library;
     this.plan = plan;
-    /** What happened, if somebody wants to read it. */
+    /** The log of the run, if one was requested. */
     this.trace = records ? new Trace(this.scheduler, library.scripts) : undefined;
     this.random = randomOf(plan.seed ^ 0x5eed);
     this.network = new Network(this.scheduler, this.random);
@@ -80,7 +80,7 @@ export class World {
       { length: plan.servers ?? SERVERS[plan.topology] },
       (_, index) => new RedisServer(this.newMachine(`server ${index + 1}`)),
     );
-    /** Where all clients are that share a store in memory. */
+    /** The machine of all clients that share a memory store. */
     this.home = plan.topology === 'memory' ? this.newMachine('the process') : undefined;
     this.store = this.home && this.scheduler.as(this.home, () => new library.MemoryLockStore());
     for (const { machine, data } of this.servers) {
@@ -112,14 +112,19 @@ export class World {
     });
   }
 
-  /** What a process does once it has its client. @param {Node} node */
+  /** Starts a process's work, once its client exists. @param {Node} node */
   begin(node) {
     for (let number = 1; number <= this.plan.callers; number++) {
       void new Caller(this, node, `${node.name}, caller ${number}`).live();
     }
   }
 
-  /** Runs code on a machine, with all that follows from it. @param {Machine} machine @param {() => void} code */
+  /**
+   * Schedules code, including its async continuations, on a machine.
+   *
+   * @param {Machine} machine
+   * @param {() => void} code
+   */
   on(machine, code) {
     this.scheduler.schedule(machine, PHASE.arrival, this.scheduler.now, code);
   }
@@ -155,7 +160,13 @@ export class World {
     return node.client.close();
   }
 
-  /** Does something in another process. @param {Node} node @param {string} name @param {(guest: Caller) => Promise<void>} act */
+  /**
+   * Runs an action as a guest caller in another process.
+   *
+   * @param {Node} node
+   * @param {string} name
+   * @param {(guest: Caller) => Promise<void>} act
+   */
   visit(node, name, act) {
     const { scheduler } = this;
     const guest = new Caller(this, node, `${name} (${++this.#guests})`);
@@ -164,17 +175,21 @@ export class World {
     scheduler.schedule(node.machine, PHASE.arrival, scheduler.now + this.random(), begin);
   }
 
-  /** What a server knows may be wrong from now on. @param {RedisServer} server */
+  /**
+   * Tells the checks that the server may have lost the locks and results that it has stored so far.
+   *
+   * @param {RedisServer} server
+   */
   allowLoss(server) {
     server.tick(this.scheduler.now);
     const { data } = server;
-    // Some numbers are reserved with each token.
+    // Each token also reserves a few numbers after it.
     const highest = Math.max(data.nowUs, Number(data.GET(FENCE))) + 64;
     this.ledger.allowLoss(Math.max(this.ledger.lostBelow, highest));
     this.payments.allowLoss();
   }
 
-  /** Where the code that runs now belongs. */
+  /** The machine that runs the current code. */
   get machine() {
     return this.scheduler.machine;
   }
@@ -187,7 +202,12 @@ export class World {
     });
   }
 
-  /** Adds to the digest of the history, and to the trace if that is written. @param {number} what @param {() => string} line */
+  /**
+   * Adds an event to the history's digest, and to the trace if there is one.
+   *
+   * @param {number} what
+   * @param {() => string} line
+   */
   note(what, line) {
     const { now } = this.scheduler;
     this.digest = Math.imul(this.digest ^ Math.floor(now * 1_000), 0x01000193);
