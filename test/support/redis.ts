@@ -48,8 +48,11 @@ export const describeWithRedisServer = describeIf(
   process.env.TEST_SERVER ?? 'redis-server',
 );
 
-/** A `describe` whose tests start a private MariaDB. */
+/** A `describe` whose tests start a private MariaDB, or else a MySQL. */
 export const describeWithMariadb = describeIf(findMariadb() !== undefined, 'mariadbd');
+
+/** A `describe` inside {@link describeWithMariadb}, for a feature that MySQL lacks. */
+export const describeUnlessMysql = describeIf(findMariadb()?.installDb !== undefined, 'mariadbd');
 
 /** A `describe` whose tests start a private PostgreSQL. */
 export const describeWithPostgres = describeIf(findPostgres() !== undefined, 'postgres');

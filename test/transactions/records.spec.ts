@@ -8,7 +8,7 @@ import { defer, lastValueFrom, retry } from 'rxjs';
 import { DataSource, type EntityManager } from 'typeorm';
 import { NestFixture, PLATFORMS, type Platform } from '../nest/support/nest-fixture.js';
 import { rejection } from '../support/outcomes.js';
-import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
+import { describeUnlessMysql, describeWithMariadb, describeWithRedis } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { addInvoice, DatabaseFixture, pay, upTo } from './support/database.js';
 import { deadlock } from './support/deadlock.js';
@@ -148,18 +148,20 @@ describeWithRedis('What is recorded as done', () => {
         expect(await once(one, one.source.manager, 'second')).toBe('second');
       });
 
-      test('is dropped if a write conflict rolls the transaction back, although the application commits', async () => {
-        const one = await node();
-        await addInvoice(database.admin.manager);
-        await one.source.transaction(async (manager) => {
-          await manager.query('SET innodb_snapshot_isolation = ON');
-          await manager.query('SELECT * FROM invoice');
-          await once(one, manager, 'undone');
-          await database.admin.query('UPDATE invoice SET number = 2');
-          expect(await rejection(manager.query('UPDATE invoice SET number = 3'))).toMatchObject({ errno: 1020 });
+      describeUnlessMysql('with snapshot isolation', () => {
+        test('is dropped if a write conflict rolls the transaction back, although the application commits', async () => {
+          const one = await node();
+          await addInvoice(database.admin.manager);
+          await one.source.transaction(async (manager) => {
+            await manager.query('SET innodb_snapshot_isolation = ON');
+            await manager.query('SELECT * FROM invoice');
+            await once(one, manager, 'undone');
+            await database.admin.query('UPDATE invoice SET number = 2');
+            expect(await rejection(manager.query('UPDATE invoice SET number = 3'))).toMatchObject({ errno: 1020 });
+          });
+          expect(await once(one, one.source.manager, 'second')).toBe('second');
+          expect(await database.payments()).toEqual(['second']);
         });
-        expect(await once(one, one.source.manager, 'second')).toBe('second');
-        expect(await database.payments()).toEqual(['second']);
       });
 
       test.each(EACH_RETRIER)('under %s comes from the attempt that commits', async (_, retry) => {

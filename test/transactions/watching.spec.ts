@@ -382,7 +382,7 @@ describeWithRedis('A data source without any set-up', () => {
       test("reads the SQL in the driver's options", async () => {
         const { source, locks } = await node();
         const query = async (manager: EntityManager, sql: string) => manager.query({ sql, timeout: 50_000 } as never);
-        expect(await query(source.manager, 'SELECT 1 AS one')).toEqual([{ one: 1 }]);
+        expect(await query(source.manager, "SELECT 'a' AS letter")).toEqual([{ letter: 'a' }]);
         await source.transaction(async (manager) =>
           locks.run('invoice', async () => [await query(manager, READ), await query(manager, WRITE)]),
         );
