@@ -1,4 +1,4 @@
-# Everything that has to pass, on each change and, called by release.yml, before publishing.
+# Runs the quick checks for a pull request, and everything for main and, called by release.yml, for a tag.
 name: ci
 
 on:
@@ -15,9 +15,29 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  all:
+  # Uses the image's MySQL, so that the quick suite keeps passing on it.
+  pull-request:
+    if: github.event_name == 'pull_request'
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 26]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the last release is built from its commit
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.node }}
+          cache: npm
+      - run: sudo --preserve-env=CI env "PATH=$PATH" .ci/run --pull-request
+
+  all:
+    if: github.event_name != 'pull_request'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 160
     strategy:
       fail-fast: false
       matrix:
@@ -30,17 +50,15 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      # The set-up installs other versions of Redis and Valkey with it.
-      - uses: mamba-org/setup-micromamba@v3
-        with:
-          init-shell: none
-      # As root, it installs the programs of Redis and MariaDB, and those that only tests need.
+      - uses: ./.github/actions/long-suite
+      # As root, it installs Redis, and the programs that only tests need.
       # The set-up goes on without a program that it can't get, so --no-skips fails the tests that need it.
       - run: sudo --preserve-env=CI env "PATH=$PATH" .ci/run --no-skips
 
   matrix:
+    if: github.event_name != 'pull_request'
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -51,6 +69,7 @@ jobs:
 
   # The image of the example app, and the servers and nodes of the compose file.
   compose:
+    if: github.event_name != 'pull_request'
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:

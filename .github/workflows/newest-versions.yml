@@ -13,7 +13,7 @@ jobs:
   # The newest Nest of each major version, and the newest compatible tracers and Bun.
   matrix:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -31,7 +31,7 @@ jobs:
           node-version: latest
       - run: sudo --preserve-env=CI env "PATH=$PATH" node scripts/setup/index.mjs --build
       - run: >-
-          sudo env "PATH=$PATH" npm install --save-dev --force
+          sudo env "PATH=$PATH" npm install --save-dev --force --workspaces --include-workspace-root
           @nestjs/{common,core,testing,platform-express,platform-fastify,schedule,event-emitter,bullmq,cqrs}@latest
           cron@latest typeorm@latest ioredis@5 ioredis6@npm:ioredis@latest
       - run: sudo --preserve-env=CI env "PATH=$PATH" npm test

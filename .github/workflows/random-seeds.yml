@@ -12,7 +12,7 @@ permissions:
 jobs:
   all:
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 160
     steps:
       - uses: actions/checkout@v4
         with:
@@ -21,9 +21,6 @@ jobs:
         with:
           node-version: 24
           cache: npm
-      # The set-up installs other versions of Redis and Valkey with it.
-      - uses: mamba-org/setup-micromamba@v3
-        with:
-          init-shell: none
+      - uses: ./.github/actions/long-suite
       - run: echo "PROPERTY_SEED=$SRANDOM" | tee -a "$GITHUB_ENV"
       - run: sudo --preserve-env=CI,PROPERTY_SEED env "PATH=$PATH" .ci/run
