@@ -85,6 +85,7 @@ describeWithRedisServer('Shared holds', () => {
     const text = lock.serialize();
     await lock.release();
     await expect(theirs.join(text)).rejects.toMatchObject({ code: 'LOCK_LOST', fencingToken: lock.fencingToken });
+    await expect(theirs.join(text)).rejects.toThrow(/it had ended before "join" was called.* raise "keep"/);
     const other = await mine.acquire('order');
     await expect(theirs.join(text)).rejects.toMatchObject({ code: 'LOCK_LOST', reason: 'taken' });
     expect(await holds()).toBe(1);

@@ -207,9 +207,15 @@ export class LockLostError extends LockError {
     key: string,
     readonly reason: LockLossReason,
     readonly fencingToken: number,
-    options: { cause?: unknown; result?: unknown; by?: string | undefined } = {},
+    options: {
+      cause?: unknown;
+      result?: unknown;
+      by?: string | undefined;
+      /** @internal Replaces the reason's explanation and remedy. */
+      explanation?: (typeof LOSS_MESSAGES)[LockLossReason];
+    } = {},
   ) {
-    const [what, remedy] = LOSS_MESSAGES[reason];
+    const [what, remedy] = options.explanation ?? LOSS_MESSAGES[reason];
     const who = options.by === undefined ? '' : ` by ${options.by}`;
     super(
       `Lock "${key}" (fencing token ${fencingToken}) was lost: ${what}${who}. Another caller may have run at the ` +

@@ -22,6 +22,12 @@ export function holderText({ holders, restMs, handedOff }: LockDetails): string 
   return handedOff ? 'handed off' : 'nobody';
 }
 
+/** The longest lease or cooldown. A lock that is handed off, or has only waiters, reports neither. */
+function leaseText({ holders, restMs }: LockDetails): string {
+  if (holders.length === 0 && restMs === undefined) return '';
+  return durationText(Math.max(restMs ?? 0, ...holders.map(({ remainingMs }) => remainingMs)));
+}
+
 const KINDS = { lock: 'lock', semaphore: 'semaphore', readWrite: 'read/write' } as const;
 
 /** The display name of a lock's kind. */
@@ -35,11 +41,6 @@ export const LOCK_COLUMNS: readonly Column<LockDetails>[] = [
   { head: 'KIND', text: kindText, dropOrder: 2 },
   { head: 'HOLDER', text: holderText, dropOrder: 1 },
   { head: 'HELD FOR', text: (lock) => (lock.holders.length > 0 ? durationText(ageOf(lock)) : ''), align: 'right' },
-  {
-    head: 'LEASE',
-    text: ({ holders, restMs = 0 }) => durationText(Math.max(restMs, ...holders.map(({ remainingMs }) => remainingMs))),
-    align: 'right',
-    dropOrder: 3,
-  },
+  { head: 'LEASE', text: leaseText, align: 'right', dropOrder: 3 },
   { head: 'WAITING', text: ({ waiting }) => String(waiting), align: 'right' },
 ];

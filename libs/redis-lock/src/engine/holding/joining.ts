@@ -18,6 +18,11 @@ export interface HandedOffLock {
 /** `lock:1:<token>:<fencing token minus token>:<key>` */
 const TEXT = /^lock:1:([1-9]\d{0,15}):(\d{1,2}):(.+)$/s;
 
+const TOO_LATE = [
+  'it had ended before "join" was called',
+  'Join while the lock is held, or raise "keep" in "serialize".',
+] as const;
+
 /** Serializes a lock for another process to join. */
 export function toHandOffText({ key, token, fencingToken }: HandedOffLock): string {
   return `lock:1:${token}:${fencingToken - token}:${key.text}`;
@@ -61,7 +66,7 @@ export async function joinLease(
   };
   try {
     const reply = await withRetries(settings.commandTimeoutMs, join);
-    if (reply.status === 'gone') throw new LockLostError(key, 'taken', fencingToken);
+    if (reply.status === 'gone') throw new LockLostError(key, 'taken', fencingToken, { explanation: TOO_LATE });
     const at = now();
     const lease = Lease.ofReply(key, member, sentAt, { ...reply, token }, at);
     lease.serialized = true;
