@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
 import * as library from 'nestjs-redis-lock';
-import { createLockClient, DEFAULTS, LockError, type LockEvents } from 'nestjs-redis-lock';
+import { createLockClient, DEFAULTS, LockError } from 'nestjs-redis-lock';
 import { startRedis } from '../../scripts/lib/servers.mjs';
 import { anchors, codeBlocks, links, sections, table, tableRows } from './markdown.js';
 import { originals, pages as documentation, readPage as read } from './pages.js';
-import { typeCheck } from './type-check.js';
+import { eventFields, typeCheck } from './type-check.js';
 import { describeWithRedisServer, newRedis } from '../support/redis.js';
 
 const root = join(import.meta.dirname, '../..');
@@ -23,22 +23,6 @@ function section(page: string, title: string): string {
 
 /** The text in backticks of a cell, or the cell. */
 const plain = (cell = ''): string => /`(.+?)`/.exec(cell)?.[1] ?? cell;
-
-/** The fields of each event beside `key` and `template`. */
-const EVENT_FIELDS: { [Name in keyof LockEvents]: Exclude<keyof LockEvents[Name][0], 'key' | 'template'>[] } = {
-  acquired: ['fencingToken', 'waitedMs'],
-  released: ['fencingToken', 'heldMs', 'outcome'],
-  lost: ['fencingToken', 'heldMs', 'reason', 'cause'],
-  forced: ['by', 'released', 'removed'],
-  refused: ['code', 'waitedMs'],
-  skipped: ['code', 'tick'],
-  missed: ['firstTick', 'tick', 'count'],
-  abandoned: ['tick', 'attempt', 'by'],
-  exhausted: ['tick', 'attempt', 'cause'],
-  renewalFailed: ['fencingToken', 'remainingMs', 'cause'],
-  heldLong: ['fencingToken', 'heldMs'],
-  warning: ['code', 'message'],
-};
 
 describe('code blocks', () => {
   const blocks = [...originals, ...guides, broken].flatMap((page) => codeBlocks(page, read(page)));
@@ -120,8 +104,15 @@ describe('the tables of options and errors', () => {
 describe('docs/lock-reference.md', () => {
   it('lists every event with its fields', () => {
     const rows = tableRows(section('docs/lock-reference.md', 'Events'));
-    const fields = rows.map(([name, , cell = '']) => [plain(name), words(cell.split(':')[0])]);
-    expect(Object.fromEntries(fields)).toEqual(EVENT_FIELDS);
+    const fields = rows.map(([name, , cell = '']) => {
+      // A colon starts an explanation, which runs to the end of its sentence.
+      return [plain(name), words(cell.replaceAll(/:[^.]*/g, '')).sort()];
+    });
+    const declared = eventFields().map(([name, all]) => [
+      name,
+      all.filter((field) => field !== 'key' && field !== 'template').sort(),
+    ]);
+    expect(Object.fromEntries(fields)).toEqual(Object.fromEntries(declared));
   });
 });
 

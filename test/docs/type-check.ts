@@ -59,3 +59,16 @@ export function typeCheck(blocks: readonly CodeBlock[]): Problem[] {
     }));
   });
 }
+
+/** The events of the built library with their fields, as `LockEvents` declares them. */
+export function eventFields(): [event: string, fields: string[]][] {
+  const entry = join(root, 'dist/esm/core/index.d.ts');
+  const program = ts.createProgram([entry], compilerOptions());
+  const checker = program.getTypeChecker();
+  const module = checker.getSymbolAtLocation(program.getSourceFile(entry)!)!;
+  const events = checker.getDeclaredTypeOfSymbol(checker.tryGetMemberInModuleExports('LockEvents', module)!);
+  return events.getProperties().map((event) => {
+    const [payload] = checker.getTypeArguments(checker.getTypeOfSymbol(event) as ts.TypeReference);
+    return [event.name, payload!.getProperties().map(({ name }) => name)];
+  });
+}
