@@ -25,6 +25,8 @@ export const id: typeof declared.id = 7;
 export const token: typeof declared.token = 1;
 
 export const placeOrder: typeof declared.placeOrder = async (userId) => Object.assign(new Order(), { userId });
+export const findOrder: typeof declared.findOrder = async (orderId) => Object.assign(new Order(), { id: orderId });
+export const cancelOrder: typeof declared.cancelOrder = async () => undefined;
 export const pay: typeof declared.pay = async () => new Receipt();
 export const restock: typeof declared.restock = async () => 41;
 

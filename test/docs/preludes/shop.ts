@@ -18,6 +18,8 @@ export declare const id: number;
 export declare const token: number;
 
 export declare function placeOrder(userId: number, voucherId: number): Promise<Order>;
+export declare function findOrder(orderId: number): Promise<Order>;
+export declare function cancelOrder(order: Order, reason: string): Promise<void>;
 export declare function pay(options: { signal: AbortSignal; fence: number }): Promise<Receipt>;
 export declare function restock(): Promise<number>;
 export declare function Transactional(): MethodDecorator;

@@ -21,7 +21,7 @@ export interface HttpAnswer {
   message?: string;
 }
 
-/** Custom responses by error code: `{ LOCK_BUSY: { status: 409, message: 'Your order is on its way' } }`. */
+/** Custom responses by error code: `{ LOCK_BUSY: { status: 409 }, LOCK_TIMEOUT: { status: 409 } }`. */
 export type HttpAnswers = Partial<Record<LockErrorCode, HttpAnswer>>;
 
 /** The injection token of the custom responses. The unnamed instance of the module provides them to all others. */

@@ -128,8 +128,8 @@ export type LockedDecorator<Args extends unknown[], Options> = <M extends (...ar
  * >@Locked('order:<userId>:<voucherId>', { wait: '2s' })
  * >async buy(userId: number, voucherId: number): Promise<Order> { … }
  * >
- * >@Locked((order: Order) => lockKey`order:${order.id}`, { ttl: '1m' })
- * >async ship(order: Order): Promise<void> { … }
+ * >@Locked((orderId: number) => lockKey`order:${orderId}`, { ttl: '1m' })
+ * >async ship(orderId: number): Promise<void> { … } // load the order inside, under the lock
  * >
  * >@Locked(['account:<from>', 'account:<to>'])
  * >async transfer(from: number, to: number, amount: number): Promise<void> { … }
