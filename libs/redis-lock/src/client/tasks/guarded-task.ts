@@ -22,9 +22,8 @@ export interface GuardOptions extends TaskOptions {
    */
   every?: Duration;
   /**
-   * Returns the task's `CronJob`. The task needs it to know its schedule before the job has fired, and if you wrap the
-   * function.
-   * In Nest, the default is the job that `SchedulerRegistry` has under the task's name.
+   * Returns the task's `CronJob`. Without this option, the task doesn't know its schedule before the job has fired, or
+   * if you wrap the guarded function. In Nest, the default is the job in `SchedulerRegistry` with the task's name.
    */
   job?: () => CronJobLike | undefined;
 }
@@ -77,7 +76,7 @@ export function guardTask<Args extends unknown[], Result>(
 
   let isChecked = false;
   let calls = 0;
-  /** Never throws: a timer makes this call, and wouldn't handle its rejection. */
+  /** Never throws, because the caller is a timer, which wouldn't handle the rejection. */
   const checkSchedule = (found: CronJobLike | undefined, wasKnown: boolean): void => {
     // The job may not have been created yet.
     if (isChecked || (!found && (locks.tasks.isStarting || (job && calls++ === 0)))) return;
@@ -110,7 +109,7 @@ export function guardTask<Args extends unknown[], Result>(
     if (caller && found === caller) firedBy = caller;
     checkSchedule(found, known !== undefined);
     const call = async (): Promise<Result | undefined> => runner.call(() => work.apply(this, args), found);
-    // An interval that was set inside a lock fires inside it.
+    // An interval that was created inside a lock inherits that lock's async context.
     return every !== undefined && findScope(() => true) ? runOutsideContext(call) : call();
   };
 }

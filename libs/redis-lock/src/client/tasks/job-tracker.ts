@@ -15,7 +15,7 @@ export interface CronJobLike {
   readonly isActive?: boolean;
   /** The name of `isActive` before version 4 of `cron`. */
   readonly running?: boolean;
-  /** When it last fired. */
+  /** When the job last fired. */
   lastDate?(): Date | null | undefined;
   /** `lastDate()` as a property. */
   readonly lastExecution?: Date | null;
@@ -26,7 +26,7 @@ type WritableView = { -readonly [Name in keyof ScheduleView]: ScheduleView[Name]
 interface TrackedView extends WritableView {
   /** The job got its schedule between this time and `noticedAt`. */
   readonly knownSince: number;
-  /** The tick that was upcoming before `next`. */
+  /** The previous value of `next`. */
   last?: number;
 }
 
@@ -34,7 +34,7 @@ interface TrackedView extends WritableView {
 export interface TaskCall extends Timing {
   /** Whether the application made the call, rather than the scheduler. */
   readonly isDirect: boolean;
-  /** Also true for the first call after a firing that comes too late to be sure of that. */
+  /** Also true for the first call after a firing, even if the call comes too late to be sure that the job made it. */
   readonly isFromSchedule: boolean;
 }
 
@@ -44,7 +44,7 @@ const STARTUP_FIRING_MS = 1_000;
 /** How soon after a firing a second call may also come from the job, in ms. */
 const DOUBLE_FIRING_MS = 250;
 
-/** The jobs that fire outside of all locks. */
+/** The jobs that `detach` has patched to fire outside of all locks. */
 const detached = new WeakSet<object>();
 
 /** Tracks a task's cron job on this node, and distinguishes the job's calls from the application's. */
@@ -117,12 +117,12 @@ export class JobTracker {
     return view;
   }
 
-  /** Notes that some node has started a tick. The job may have got another schedule since `view` was current. */
+  /** Notes that some node has started a tick. The job's schedule may have changed since `view` was current. */
   noteStarted(view: WritableView, tick: number): void {
     view.lastStartedTick = Math.max(view.lastStartedTick, tick);
   }
 
-  /** Forgets the calls for ticks that the record has reached. */
+  /** Clears `view.fired` once the record has reached its tick. */
   noteRecorded(view: WritableView, tick: number): void {
     if (view.fired && view.fired.tick <= tick && tick <= time.wallNow()) view.fired = undefined;
   }
@@ -138,7 +138,7 @@ export class JobTracker {
     return next === Infinity ? undefined : next;
   }
 
-  /** Whether the job has fired for no tick, but only because of a clock change. */
+  /** Whether a firing was caused only by a clock change, and matches no tick. */
   isExtraFiring(firedAt: number): boolean {
     const view = this.current;
     return (
@@ -156,8 +156,8 @@ export class JobTracker {
   }
 
   /**
-   * The job's call belongs to the tick that it fired for, however late that is. Any other call belongs to a tick of the
-   * last minute, because that tick must not run twice.
+   * A call from the job belongs to the tick that the job fired for, however late the call is. Any other call belongs to
+   * a tick of the last minute, because that tick must not run twice.
    * @returns undefined if the job has no schedule.
    */
   identifyCall(job: CronJobLike | undefined, firedAt: number | undefined): TaskCall | undefined {
@@ -165,17 +165,17 @@ export class JobTracker {
     if (!job || !view) return undefined;
     const now = time.wallNow();
     let fired = firedAt && tickOfFiring(view, firedAt);
-    // The caller may have given the job another schedule since it fired.
+    // The caller may have changed the job's schedule since the job fired.
     if (firedAt && this.previous && firedAt <= view.noticedAt) fired ??= tickOfFiring(this.previous, firedAt);
     const tick = fired ?? view.schedule.recent(now, view.next);
-    // An old firing may have led to no call at all.
+    // An old firing may never have called the task, so this call may be unrelated to it.
     const isOwn = firedAt && fired ? now - firedAt < RECENT_TICK_MS : mayBeCalling(job, now) && !firedAt;
     const periodMs = tick && view.schedule.periodAfter(tick);
     return { tick, periodMs, isDirect: !isOwn, isFromSchedule: tick !== undefined && (isOwn || fired !== undefined) };
   }
 }
 
-/** A job for a single date stops by itself when it fires, which doesn't count. */
+/** Whether a job is stopped. A single-date job that has stopped itself after firing doesn't count. */
 export function isStopped(job: CronJobLike): boolean {
   const { cronTime } = job;
   const hasFiredOnce = isCronTime(cronTime) && cronTime.realDate && Number(lastFiring(job)) >= Number(cronTime.source);

@@ -42,7 +42,9 @@ export class TaskRecordStore {
   private local: TaskRecord | undefined;
   /** Whether the last read found a record, which shows that the store can keep one. */
   private hasRecord = false;
-  /** Whether the last {@link tryWrite} failed, and the store may never take one. The task then runs without a record. */
+  /**
+   * Whether the last {@link tryWrite} failed and the store may never accept a record. The task then runs without one.
+   */
   private isRefused = false;
 
   constructor(

@@ -8,7 +8,7 @@ import { otherSchedulesDue } from './rules/next-check.js';
 import { nextDueAt } from './data/tick-timing.js';
 import type { TaskSource } from './task-definition.js';
 
-/** At how many of its own ticks a node must find a different schedule in the store before it warns. */
+/** A node warns once it has found a different schedule in the store at this many of its own ticks. */
 const DISAGREEMENTS_BEFORE_WARNING = 3;
 
 /**
@@ -20,9 +20,9 @@ const DEPLOYMENT_MS = 10 * 60_000;
 /** Describes the schedule that this node declares for a task, and compares it with those of other nodes. */
 export class ScheduleDeclaration {
   private calls = 0;
-  /** When the stored schedules that this node doesn't follow expect a run. */
+  /** When each stored schedule that this node doesn't follow expects its next run. */
   private readonly expected = new Map<string, number>();
-  /** What this node last declared beside another schedule. The other nodes look again when that is due. */
+  /** This node's last declaration while another schedule was in use. Other nodes check again when its run is due. */
   private told: Declared | undefined;
   private disagreement: { schedule: string; since: number; count: number; atCall: number } | undefined;
 
@@ -57,7 +57,7 @@ export class ScheduleDeclaration {
     this.calls++;
   }
 
-  /** Call it with every state that is read. */
+  /** Notes when other schedules expect a run. Call it after every read of the state. */
   noteExpected(state: TaskState): void {
     const own = this.active();
     if (!own) this.expected.clear();
@@ -66,7 +66,7 @@ export class ScheduleDeclaration {
     this.expected.delete(own?.schedule ?? '');
   }
 
-  /** When the next other schedule is due. That time stays for as long as the schedule is watched. */
+  /** The earliest time at which another schedule is due. A past time counts for as long as its schedule is watched. */
   otherDueAt(): number {
     for (const [schedule, at] of this.expected)
       if (at + WATCH_OTHER_SCHEDULE_MS < time.wallNow()) this.expected.delete(schedule);
@@ -74,9 +74,9 @@ export class ScheduleDeclaration {
   }
 
   /**
-   * Call it after each write. Returns whether to tell the nodes of another schedule, which may be asleep until their
-   * own tick. Telling them every time would make two nodes answer each other forever, so it only does if they may
-   * have stopped watching.
+   * Call it after each write. Returns whether to notify the nodes on another schedule, which may sleep until their own
+   * tick. Notifying them every time would make two nodes answer each other forever, so this returns true only if they
+   * may have stopped watching.
    */
   noteDeclared(): boolean {
     const { told } = this;

@@ -9,9 +9,9 @@ const MAX_RETRIES = 8;
 const BACKOFF = { initialMs: 20, maxMs: 500 };
 
 /**
- * Makes a single attempt that all nodes make at the same moment. On Redlock, that can cause a *split vote*: each node
- * gets a minority of the servers, so all of them find the lock busy although none holds it. A node retries after a random
- * delay until a majority names a holder, or it sees a cooldown, which only a run can leave.
+ * Wraps an attempt that all nodes make at the same moment. On Redlock, that can cause a *split vote*: each node gets a
+ * minority of the servers, so all nodes find the lock busy although none holds it. A node retries after a random delay
+ * until a majority reports the same holder, or until it sees a cooldown, which proves that the task has run.
  */
 export function retryOnSplitVote<T>(locks: LockRunner, { text }: LockKey, acquire: () => Promise<T>): Promise<T> {
   return retry(acquire, {

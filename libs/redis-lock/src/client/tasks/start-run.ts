@@ -1,4 +1,4 @@
-// Takes a task's locks, asks `decide`, and applies its decision.
+// Acquires a task's locks, calls `decide`, and applies the decision.
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { elapsedSince } from '../../shared/clock.js';
 import { LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';
@@ -40,7 +40,7 @@ export async function startRun(parts: TaskParts, due: DueRun, view?: ScheduleVie
   }
 }
 
-/** Reports the problems in the record and stores it, without a run. It does nothing if the task's lock is busy. */
+/** Reports the record's problems and writes the record, without a run. Does nothing if the task's lock is busy. */
 export async function updateRecord(parts: TaskParts, view: ScheduleView | undefined): Promise<void> {
   const lock = await parts.locks.acquireInternal(parts.task.key, BRIEF_LOCK).catch((error: unknown) => {
     if (!(error instanceof LockBusyError)) throw error;
@@ -65,12 +65,12 @@ async function decideAndRecord(
   const record = starts ? withStart(reported, run, policy.recovery?.attempts, time.wallNow()) : reported;
   lock.assertHeld();
   tickLock?.assertHeld();
-  // Before the write, so that a crash in between repeats a report instead of losing it.
+  // Report before writing, so that a crash in between repeats a report instead of losing it.
   reporter.reportProblems(problems, reported);
   const written = isSameRecord(record, state.record) ? record : await recorder.write(lock, record);
   lock.assertHeld();
   if (leavesToOthers(parts, due)) {
-    // The write may have waited out an outage, and the shutdown has begun since.
+    // The shutdown may have begun while an outage delayed the write, so undo the recorded start.
     if (starts) await recorder.write(lock, reported);
     throw new LockShutdownError(task.key.text);
   }
@@ -81,8 +81,8 @@ async function decideAndRecord(
 }
 
 /**
- * Whether a node that is shutting down gives a run back. The others have skipped a tick that it has claimed, so it runs
- * that, unless the start has used up the time for it.
+ * Whether a node that is shutting down leaves a run to other nodes. The node still runs a tick that it has claimed,
+ * because the others have skipped that tick, unless starting has taken longer than `START_AT_SHUTDOWN_MS`.
  */
 function leavesToOthers({ locks }: TaskParts, due: DueRun | undefined): boolean {
   if (!due || !isScheduled(due) || !locks.engine.isShuttingDown) return false;

@@ -24,7 +24,7 @@ import { WakeTimer } from './wake-timer.js';
 export interface CheckerOwner {
   /** Whether a call of the task's function is trying to start its run. */
   hasStartingCall(): boolean;
-  /** The start of the run that is going on this node. */
+  /** The start time of the run in progress on this node. */
   ownRunAt(): number | undefined;
   isReplaced(): boolean;
   wasStopped(): boolean;
@@ -62,7 +62,7 @@ export class TaskChecker {
     await locks.tasks.startThrottle.wait();
     if (locks.engine.isShuttingDown) return;
     if (!locks.tasks.isStarting) await this.checkIfDue().catch((error: unknown) => reporter.reportFailure(error));
-    // An event has set it in the meantime.
+    // An event may have set the timer in the meantime.
     if (this.timer.isSet) return;
     const facts = this.wakeFacts();
     const { wakeAt, backoffStep } = decideWake(facts, time.wallNow(), time.random);
@@ -91,7 +91,7 @@ export class TaskChecker {
     this.view = job.observeActive(source.job());
     const facts = { ...this.wakeFacts(), wokeAt };
     if (!isCheckDue(facts, this.view !== lastView, this.wokeAt)) return;
-    // Set first, so that an event during the check leaves another one pending.
+    // Set `checkAt` first, so that an event during this check can schedule another check.
     this.checkAt = settledUntil(facts);
     const wasStopped = !this.view && this.owner.wasStopped();
     try {
@@ -117,7 +117,7 @@ export class TaskChecker {
     return true;
   }
 
-  /** Adds what only the locks can tell. */
+  /** Adds the facts that require inspecting the locks. */
   private async inspect(facts: CheckFacts): Promise<CheckFacts> {
     const { job, taskLocks } = this.parts;
     const { taskLock, tick } = decideInspection(facts);
@@ -132,8 +132,8 @@ export class TaskChecker {
   ): Promise<void> {
     const { parts, owner } = this;
     if (ifFreeFor) {
-      // Requesting a busy lock every few seconds would count as contention. And the scheduler's call comes first: it
-      // has the arguments, and waits for the result or the error.
+      // Requesting a busy lock every few seconds would count as contention. Also, the scheduler's call has priority,
+      // because it has the arguments and awaits the result or the error.
       const isFree = await parts.taskLocks.isFreeFor(ifFreeFor);
       if (!isFree || owner.hasStartingCall() || parts.locks.engine.isShuttingDown) return;
     }

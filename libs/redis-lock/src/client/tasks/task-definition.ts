@@ -6,7 +6,7 @@ import { RECOVERY_OPTIONS, resolveRecovery, type Recovery, type TaskOptions } fr
 import { LATE_START_MS } from './data/durations.js';
 import type { CronJobLike } from './job-tracker.js';
 
-/** How a client reaches a task without a call from the scheduler. */
+/** What a client needs to inspect and run a task without a call from the scheduler. */
 export interface TaskSource {
   /** Names the task in messages: `Jobs.report`. */
   readonly called: string;
@@ -16,7 +16,7 @@ export interface TaskSource {
   /** Whether the task is due once, after each node has started. */
   readonly isTimeout?: boolean;
   readonly work: () => unknown;
-  /** A time before the job was created, if that may have been before the task was. */
+  /** A time before the job was created. Set if the job may be older than the task. */
   readonly since?: number;
 }
 

@@ -17,16 +17,16 @@ import { BRIEF_LOCK, TaskRecordStore } from './record-store.js';
 import { isRunning } from './data/task-record.js';
 import { cooldownFor, type Timing } from './data/tick-timing.js';
 
-/** The pause before a call asks again for a lock that a node holds only to update the record, in ms. */
+/** The delay before a call retries a lock that a node holds only to update the record, in ms. */
 const BUSY_RETRY_MS = 50;
 
 /** A run that this node tries to start. */
 export interface DueRun extends RunRequest {
   /** The deadline for retries while Redis is unavailable, in ms since 1970. */
   readonly retryUntil?: number | undefined;
-  /** Set if no other node would take the tick over, so that a shutdown has to wait for it. */
+  /** When this node claimed the tick. Set if no other node would take it over, so a shutdown must wait for the run. */
   readonly claimedAt?: Moment | undefined;
-  /** Whether it's known to come from the schedule, and not from a call of the application. */
+  /** Whether the run is known to come from the schedule, and not from a direct call. */
   readonly isFromSchedule?: boolean | undefined;
   /** Replaces the task's `wait`. */
   readonly wait?: number | undefined;
@@ -58,14 +58,14 @@ export class TaskLocks {
   async acquireTick(tick: number, due: DueRun): Promise<ScopeHandle> {
     const { locks } = this;
     const key = LockKey.of(tickKey(this.task.name, tick));
-    // A brief lease lets other nodes take the tick over if this one dies before it has started it.
+    // A brief lease lets other nodes take the tick over if this node dies before starting the run.
     const lease = this.policy.ownsClaimedTick ? { ...BRIEF_LOCK, ttlMs: TICK_COOLDOWN_MS } : BRIEF_LOCK;
     return retryOnSplitVote(locks, key, async () => locks.acquireInternal(key, { ...lease, ...requestOf(due) }));
   }
 
   /**
-   * Releases the lock of a started tick into its cooldown. If that fails, the record still stops every node that reads
-   * it from repeating the tick. Another node may still run a tick that hasn't started.
+   * Releases a tick's lock, with a cooldown if the tick has started. If that fails, the record still keeps every node
+   * that reads it from repeating the tick. Another node may still run a tick that hasn't started.
    */
   async releaseTick(tickLock: ScopeHandle, hasStarted: boolean): Promise<void> {
     if (!hasStarted) return void (await tickLock.releaseUnused());
@@ -86,19 +86,19 @@ export class TaskLocks {
   /** @throws what `acquire` throws. */
   async acquireTask(due: DueRun): Promise<ScopeHandle> {
     const { locks, task } = this;
-    // Only a plain call may re-enter a lock that its caller holds. No cooldown follows a run by hand.
+    // Only an unscheduled direct call may re-enter a lock that its caller holds. No cooldown follows a run by hand.
     const options = { ...task.options, ...((isScheduled(due) || due.by) && { reentrant: false }) };
     const cooldown = (minHoldMs: number): number => (due.by ? 0 : cooldownFor(minHoldMs, due));
     const wait = due.wait ?? options.wait ?? 0;
     const acquire = async (waitFor = wait): Promise<ScopeHandle> =>
       locks.acquireTask(task.key, { ...options, wait: waitFor }, cooldown, requestOf(due));
-    // A call that waits would sit the cooldown out. If Redis is unavailable, acquiring deals with that.
+    // Trim an outdated cooldown first, or the call would wait for all of it. `acquire` handles a Redis outage.
     if (wait !== 0 && due.isFromSchedule) await this.isFreeFor(due).catch(() => false);
     const isInterval = isScheduled(due) && due.tick === undefined;
     const nextDelayMs = async (error: unknown, retries: number): Promise<number | undefined> => {
       if (!(error instanceof LockBusyError) || retries * BUSY_RETRY_MS > BRIEF_LOCK.ttlMs) return undefined;
       if (due.isFromSchedule && (await this.trimCooldown(error.holder, due))) return 0;
-      // Only a tick's lock or a cooldown keeps the call from repeating a run that had yet to reach the record.
+      // The holder may be a run that isn't recorded yet. Only a tick's lock or a cooldown prevents repeating that run.
       const mayWait = isScheduled(due) && due.attempt === undefined;
       return mayWait && (await this.isBookkeeping(error.holder)) ? BUSY_RETRY_MS : undefined;
     };
@@ -106,7 +106,8 @@ export class TaskLocks {
       isInterval ? retryOnSplitVote(locks, task.key, acquire) : acquire();
     return retry(attempt, { nextDelayMs }).catch(async (error: unknown) => {
       if (wait === 0 || !canRetry(due, error)) throw error;
-      // The outage has outlasted `wait`, but not the deadline. After it, the nodes still run a `@Timeout` in turn.
+      // The outage has outlasted `wait`, but not the deadline. Once Redis is back, nodes still run a `@Timeout` in
+      // turn.
       return acquire(0).catch(async (later: unknown) => {
         if (isScheduled(due) || !(later instanceof LockBusyError)) throw later;
         return acquire();
@@ -114,15 +115,16 @@ export class TaskLocks {
     });
   }
 
-  /** Whether the task's lock is free, once a cooldown that other code has set is cut to the length that this code sets. */
+  /** Whether the task's lock is free, after trimming any cooldown that is longer than this node would set. */
   async isFreeFor(due: Timing): Promise<boolean> {
     const state = await this.inspectTask();
     return state.status === 'free' || this.trimCooldown(state, due);
   }
 
   /**
-   * Returns whether the cooldown has ended, because this code sets none. Otherwise the rest stays: a run may only just
-   * have ended, and the cooldown is all that keeps an interval from running again on the next node.
+   * Shortens a cooldown to the length that this node would set. Returns true if that length is 0 and the lock is now
+   * free. Otherwise the shortened cooldown stays: a run may have just ended, and only the cooldown keeps an interval
+   * from running again on the next node.
    */
   private async trimCooldown(found: LockHolder | undefined, due: Timing): Promise<boolean> {
     const { locks, task } = this;
@@ -142,7 +144,7 @@ export class TaskLocks {
     return minHoldMs === 0 && (left?.status ?? 'free') === 'free';
   }
 
-  /** Whether a node holds the lock for no run, but only to report a problem or to note a new schedule. */
+  /** Whether a node holds the lock only to report a problem or to record a new schedule, and not for a run. */
   private async isBookkeeping(found: LockHolder | undefined): Promise<boolean> {
     const { locks, task } = this;
     const isBrief = found && found.holder !== COOLDOWN_HOLDER && found.remainingMs <= BRIEF_LOCK.ttlMs;
@@ -163,7 +165,7 @@ export function canRetry(due: DueRun, error: unknown): boolean {
 
 function requestOf(due: DueRun): Partial<LockSettings> {
   const [{ claimedAt }, retryMs] = [due, remainingRetryMs(due)];
-  // A listener must wait, whatever the task allows its calls.
+  // A run that a listener starts must be able to wait, regardless of the task's `maxWaiters`.
   if (due.reported) return { maxWaiters: Infinity };
   if (!claimedAt) return { retryMs };
   return { retryMs: (retryMs ?? 0) + elapsedSince(claimedAt), firstRequestedAt: claimedAt, outlastsDrain: true };

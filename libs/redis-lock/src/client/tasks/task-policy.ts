@@ -23,7 +23,7 @@ export function resolvePolicy(
   };
 }
 
-/** Describes the error that each run would get, because the task's options don't fit the client's defaults or store. */
+/** If the task's options conflict with the client's defaults or store, describes the error that each run would get. */
 export function findOptionConflict(
   { key, options }: TaskDefinition,
   { settings, store }: LockRunner['deps'],
@@ -36,7 +36,7 @@ export function findOptionConflict(
   }
 }
 
-/** Never throws, because earlier releases start such an application. */
+/** Never throws, because earlier releases let an application with such a task start. */
 export function warnIfNeverRuns(warnings: Warnings, called: string, reason: string | undefined): void {
   if (reason) warnings.report('TASK_NOT_SCHEDULED', `${called} can never run, because ${reason}`);
 }
@@ -45,7 +45,7 @@ export function warnIfNeverRuns(warnings: Warnings, called: string, reason: stri
  * Warns if `minHold` is longer than the shortest time between two ticks, because then ticks are skipped.
  * @param shortestPeriod returns that time in ms, or undefined if it's unknown. It's only called with a `minHold`,
  * because it's slow.
- * @returns the error to throw if the warning is set to `'throw'`. A default of the client never stops a program.
+ * @returns the error to throw if the warning is set to `'throw'`, unless `minHold` comes from the client's defaults.
  */
 export function warnOfSkippedTicks(
   warnings: Warnings,

@@ -14,7 +14,7 @@ import { LONGEST_PERIOD_MS } from './data/tick-timing.js';
 import { formatError } from './data/format-error.js';
 import { withEnd } from './data/recorded-runs.js';
 
-/** The pause before a record is read again, in ms. */
+/** The delay before retrying a failed read of the record, in ms. */
 const READ_RETRY_MS = 50;
 
 interface RecorderDeps {
@@ -89,7 +89,7 @@ export class TaskRecorder {
 
   /**
    * Records and reports the end of the record's latest run.
-   * @returns whether the run is known to have ended under its lease.
+   * @returns whether the run is known to have ended before its lease expired.
    * @throws what the write throws, if the run has succeeded and the task depends on its record.
    */
   async writeEnd(lock: ScopeHandle, record: TaskRecord, failure?: { readonly cause: unknown }): Promise<boolean> {
@@ -117,7 +117,7 @@ export class TaskRecorder {
     const { reporter } = this.deps;
     const { at = 0, tick, attempt = 1, exhausted, by } = ended.runs[0] ?? {};
     if (tick === undefined || by) return;
-    // If the lock is lost, this end isn't recorded, and the next node that looks retries at once.
+    // If the lock is lost, the failure isn't recorded, and the next node that checks retries at once.
     const retryAt = lock.lost ? time.wallNow() : Math.max(ended.open?.retryAt ?? 0, at + lock.hold.minHoldMs);
     reporter.reportFailure(cause, { tick, attempt }, exhausted ? undefined : retryAt);
     if (exhausted && !lock.lost) reporter.reportProblems([{ kind: 'exhausted', tick, attempt, cause }], ended);
@@ -127,7 +127,7 @@ export class TaskRecorder {
    * Stores this node's schedule in the settings if it's newer. Writing the record instead would need the task's lock,
    * which could make a node skip its run.
    * @param at the time up to which the ticks have been checked.
-   * @param mustDeclare stores it even if it isn't newer.
+   * @param mustDeclare stores the schedule even if it isn't newer.
    * @param stoppedAt when this node last saw that its job had been stopped, if the others need to know.
    * @throws LockBusyError, and the other errors of `acquire`.
    */

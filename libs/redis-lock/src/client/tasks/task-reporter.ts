@@ -18,10 +18,10 @@ const SKIP_CODES: readonly LockErrorCode[] = [
   'LOCK_LOST',
 ];
 
-/** In the listeners of a task's problems, and whatever they start: the task's key and its record. */
+/** Holds the task's key and record while the listeners of its problems run, and in any work that they start. */
 export const currentReport = new AsyncLocalStorage<{ readonly key: string; readonly record: TaskRecord } | undefined>();
 
-/** Whether an error means that this node can't have the task's lock now. */
+/** Whether an error means that this node can't acquire or keep the task's lock right now. */
 export function isReasonToSkip(error: unknown): error is LockError {
   return isLockError(error) && SKIP_CODES.includes(error.code);
 }
@@ -29,7 +29,9 @@ export function isReasonToSkip(error: unknown): error is LockError {
 /** Reports the outcome of a task's runs in the log, as events, and to telemetry. */
 export class TaskReporter {
   private pausedUntil: number | undefined;
-  /** The last reports. If the store refuses the record, the next run finds the same problems. */
+  /**
+   * The problems last reported, to avoid duplicates: if the store rejects the record, the next run finds them again.
+   */
   private reported = new Set<string>();
 
   /** @param called names the task in messages: `Jobs.report`. */
@@ -98,7 +100,7 @@ export class TaskReporter {
   }
 
   /**
-   * Logs an error that no caller receives, or that of an attempt.
+   * Logs the error of a failed attempt, or an error that no caller receives.
    * @param retryAt when the next attempt is due; undefined if there is none.
    */
   reportFailure(error: unknown, failed?: Attempt, retryAt?: number): void {

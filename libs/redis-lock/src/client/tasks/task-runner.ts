@@ -35,7 +35,7 @@ export class TaskRunner {
   private wasRemoved = false;
   /** How many calls are trying to start their run. */
   private startingCalls = 0;
-  /** The run whose work is going on this node. */
+  /** The run in progress on this node. */
   private current: Started | undefined;
   /** The last call, if it has failed. */
   private failure: { readonly tick: number | undefined; readonly cause: unknown } | undefined;
@@ -57,7 +57,7 @@ export class TaskRunner {
    */
   register(isReplaceable = false): void {
     const { locks, task, source } = this.parts;
-    // Before any timer starts, and not at a tick, where no caller would handle the error.
+    // Validate before any timer starts. At a tick, no caller would handle the error.
     warnIfMeantAsSeconds(locks.warnings, task.given, task.key.text);
     warnOfIgnoredPlaceholder(locks.warnings, 'task', task.name);
     locks.tasks.warnIfTaken(task.key, source.called, isReplaceable);
@@ -111,7 +111,7 @@ export class TaskRunner {
   }
 
   /**
-   * Starts a run outside the schedule, also while the task is paused. It isn't retried.
+   * Starts a run outside the schedule, even while the task is paused. The run isn't retried.
    * @throws LockArgumentError if the task has no such tick, and what `acquire` throws.
    */
   async startByHand(tick: number | undefined, by: string): Promise<{ readonly ended: Promise<unknown> }> {
@@ -124,7 +124,7 @@ export class TaskRunner {
     };
     const report = currentReport.getStore();
     if (report?.key !== key) return start({ tick, by });
-    // A problem is reported under the task's lock, often just before a run, so a listener would always find it busy.
+    // Problems are reported under the task's lock, often just before a run, so a listener has to wait for the lock.
     return runOutsideContext(async () => start({ tick, by, reported: report.record, wait: Infinity }));
   }
 
@@ -139,7 +139,9 @@ export class TaskRunner {
     this.checker?.notify({ kind: 'changed' });
   }
 
-  /** Whether this node leaves the task out if nothing is stored. Only a call or a started cron job brings it back. */
+  /**
+   * Whether this node treats the task as removed if nothing is stored. Only a call or a started cron job undoes that.
+   */
   staysRemoved(): boolean {
     return this.wasStopped() || (this.wasRemoved && this.parts.declaration.active()?.nextTick === undefined);
   }
@@ -185,9 +187,9 @@ export class TaskRunner {
     const { locks, task, source } = this.parts;
     const { tick, attempt = 1 } = record.runs[0] ?? {};
     let hasEndedInTime = false;
-    // In a transaction that holds the lock, the outcome is known only once that has ended.
+    // If a transaction holds the lock, the run's outcome is known only after the transaction ends.
     const end = async (failure?: { readonly cause: unknown }): Promise<void> => {
-      // The stored run ends now, however long the write takes, so it explains no later tick.
+      // The recorded end time is now, however long the write takes, so this run can't explain a later skipped tick.
       if (this.current?.lock === lock) this.current = undefined;
       hasEndedInTime = await this.parts.recorder.writeEnd(lock, record, failure);
     };
@@ -195,7 +197,7 @@ export class TaskRunner {
       let result: T;
       try {
         lock.assertHeld();
-        // The work of a run that a listener has started must not wait for itself.
+        // Leave the listener's context, or a `runTask` call in the work would wait for this run's own lock.
         result = await currentReport.run(undefined, work);
         onWorkReturned(lock.scope);
       } catch (cause) {
@@ -207,7 +209,7 @@ export class TaskRunner {
       );
       return result;
     };
-    // A plain task doesn't depend on its record, so losing the lock while writing that doesn't fail the run.
+    // A plain task doesn't depend on its record, so losing the lock during the final write doesn't fail the run.
     const onLost = (): LockOptions['onLost'] =>
       hasEndedInTime && !this.policy.needsRecord ? 'warn' : task.options.onLost;
     this.current = { lock, record };
@@ -224,7 +226,7 @@ export class TaskRunner {
     return this.parts.locks.tasks.find(this.parts.task.key.text) !== this;
   }
 
-  /** A job that was never started on this node doesn't count, nor does one whose task has been replaced. */
+  /** Whether the job was stopped or deleted. False if it never started on this node, or if its task was replaced. */
   private wasStopped(): boolean {
     return this.parts.job.hasBeenActive && !this.parts.declaration.active() && !this.isReplaced();
   }
@@ -236,7 +238,7 @@ export class TaskRunner {
     let hasReturned = false;
     const work = async (): Promise<void> =>
       Promise.resolve(this.parts.source.work()).then(() => void (hasReturned = true));
-    // The work's error is logged with its attempt. No scheduler would log the others.
+    // An error from the work is already logged with its attempt. Log later errors here, since no scheduler sees them.
     this.runToEnd(started, work).catch((error: unknown) => hasReturned && this.parts.reporter.reportFailure(error));
   }
 

@@ -1,7 +1,7 @@
 import { runInBackground } from '../../shared/async-context.js';
 import { time } from '../../shared/time.js';
 
-/** A timer that keeps neither the process alive nor, unless asked to, its owner. */
+/** A timer that doesn't keep the process alive, and holds its owner weakly unless `keepsOwner` is set. */
 export class WakeTimer {
   private timer: NodeJS.Timeout | undefined;
 
@@ -12,9 +12,9 @@ export class WakeTimer {
   }
 
   /**
-   * Replaces the earlier time.
-   * @param keepsOwner without it, the owner can be garbage-collected meanwhile. Deleting a job emits no event, so that
-   * is how a task ends.
+   * Sets the timer, replacing any previous wake time.
+   * @param keepsOwner if false, the owner can be garbage-collected while the timer is pending. Deleting a job emits no
+   * event, so a task ends by being garbage-collected.
    */
   sleepUntil(wakeAt: number, keepsOwner: boolean): void {
     time.clearTimeout(this.timer);

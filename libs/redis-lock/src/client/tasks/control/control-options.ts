@@ -25,7 +25,7 @@ export interface RunTaskOptions extends ResumeTaskOptions {
 
 /** Options for pausing a task. */
 export interface PauseTaskOptions extends ResumeTaskOptions {
-  /** When the pause ends by itself: a time, or a duration from now as text, such as `'8h'`. A tick at that time runs. */
+  /** When the pause expires: a time, or a duration from now as text, such as `'8h'`. A tick at that time runs. */
   until?: TaskTime | undefined;
 }
 

@@ -49,7 +49,7 @@ async function inspectLock(locks: LockRunner, name: string): ReturnType<LockStor
   return locks.callStore(taskKey(name), async (store) => store.inspect(taskKey(name)));
 }
 
-/** A run whose node has died stays in the record as running until another node takes the task's lock. */
+/** If a node dies, the record shows its run as running until another node acquires the task's lock. */
 async function readMarkingAbandoned(
   locks: LockRunner,
   recordStore: TaskRecordStore,
@@ -65,12 +65,12 @@ async function readMarkingAbandoned(
   const isDead = later?.record.runs.find(isRunning)?.at === running.at;
   if (!later || !isDead) return later;
   const { open } = later.record;
-  // The next node that looks retries it. When its node died isn't known, only that it was after the start.
+  // The next node that checks retries the tick. The time of the crash is unknown, except that it follows the start.
   const retry = open && open.attempt < (open.attempts ?? 1) && { open: { retryAt: running.at + 1, ...open } };
   return { ...later, record: { ...markAbandoned(later.record), ...retry } };
 }
 
-/** Adds the runs of nodes of earlier releases that keep no record. */
+/** Adds the runs from nodes on earlier releases, which keep no record. */
 function mergeHistory(record: TaskRecord, history: TaskRecord): TaskRecord {
   const isKnown = ({ at, pid }: RecordedRun): boolean => record.runs.some((run) => run.at === at && run.pid === pid);
   const added = history.runs.filter((run) => !isKnown(run) && !isRunning(run));
@@ -78,7 +78,7 @@ function mergeHistory(record: TaskRecord, history: TaskRecord): TaskRecord {
   return { ...record, runs: [...record.runs, ...added].sort(latestFirst).slice(0, KEPT_RUNS), lastSuccess };
 }
 
-/** A single date and an offset are stored as bare numbers. */
+/** Makes a single date or a UTC offset readable. Both are stored as bare numbers. */
 function formatSchedule(schedule: string): string {
   if (isTime(Number(schedule))) return new Date(Number(schedule)).toISOString();
   return schedule.replace(/ (-?\d+)$/, ' (utcOffset $1)');

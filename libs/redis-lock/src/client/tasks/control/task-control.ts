@@ -24,7 +24,10 @@ import type { TaskStatus } from '../../../shared/task-status.js';
 /** How many keys are listed, and how many tasks are read, at a time. */
 const [LIST_PAGE_SIZE, READ_BATCH_SIZE] = [1_000, 50];
 
-/** Lists, starts, pauses, resumes and removes the tasks of all nodes, from any client. LockClient documents the public calls. */
+/**
+ * Lists, starts, pauses, resumes and removes the tasks of all nodes, from any client. LockClient documents the public
+ * calls.
+ */
 export class TaskControl {
   private readonly peers: TaskPeers;
 
@@ -77,7 +80,7 @@ export class TaskControl {
     const { tick, by } = resolveRunOptions(options, key);
     const local = this.locks.tasks.find(key);
     if (!local) await this.requireTask('runTask', name);
-    // Only a node with the job can tell whether a time is one of its ticks, unless this one has reported it.
+    // Only a node that has the job can validate a tick. A tick that this node has reported doesn't need the job.
     const needsJob = tick !== undefined && currentReport.getStore()?.key !== key;
     const isLocal =
       local && (!needsJob || local.declaredSchedule() || !this.keepsRecords || !this.locks.deps.store.peers);
@@ -85,7 +88,7 @@ export class TaskControl {
       ? await catchNotAcquired(local.startByHand(tick, by))
       : await this.peers.startOnOtherNode({ name, tick, by });
     if (typeof started === 'string') return started;
-    // The caller may not wait for the end. The record has the error.
+    // The caller might not await `ended`. The error is stored in the record.
     started.ended.catch(() => undefined);
     return { host: hostname(), pid: process.pid, ...started };
   }
@@ -126,7 +129,9 @@ export class TaskControl {
     await this.peers.close();
   }
 
-  /** A store can't delete what it keeps under a lock, so this replaces it with an empty value that expires at once. */
+  /**
+   * A store can't delete a value written under a lock, so this overwrites it with an empty one that expires at once.
+   */
   private async erase({ key, hold: { lease } }: ScopeHandle): Promise<void> {
     const command = { key, member: lease.member, token: lease.token, answer: 'null', keepMs: 1 };
     const isKept = await this.locks.callStore(key, async ({ answers }) => answers?.keep(command));

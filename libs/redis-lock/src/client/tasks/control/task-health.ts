@@ -4,20 +4,20 @@ import { isRunning, isTime, KEPT_RUNS, type Declared } from '../data/task-record
 import { currentPause, isPausedTick } from '../data/task-settings.js';
 import { intervalOf, nextDueAt } from '../data/tick-timing.js';
 
-/** How long after its time a run may take to reach the record, in ms. */
+/** How long a due run may take to appear in the record, in ms. */
 const GRACE_MS = 10_000;
 
 type Lateness = Pick<TaskHealth, 'overdueSince' | 'overrunSince' | 'isStopped'>;
 
 type Outcomes = Pick<TaskStatus, 'runs'> & Partial<TaskStatus>;
 
-/** Works out how a task is doing. The runs may be newer than `lateness`, and then overrule it. */
+/** Computes a task's health. Runs that are newer than `lateness` override it. */
 export function assessTask(task: Outcomes, lateness: Lateness = {}): TaskHealth {
   const { runs, lastFailure, retry, pause } = task;
   const running = runs.find(isRunning);
   const ended = [...runs.filter((run) => !isRunning(run)), ...(lastFailure ? [lastFailure] : [])];
-  // An interval may still have the ticks of the cron schedule that it has replaced. After a rollback, its runs may have
-  // pushed out those that made up for them.
+  // An interval's record may still have ticks from the cron schedule that it replaced. After a rollback to cron, the
+  // interval's runs may have evicted the successful reruns of those ticks.
   const wasInterval = runs.length === KEPT_RUNS && runs.every(({ tick, by }) => tick === undefined && by === undefined);
   const since = intervalOf(task.schedule) ? Infinity : wasInterval ? (runs.at(-1)?.at ?? 0) : -Infinity;
   const ticks = [...ended, task.missed].flatMap((each) => each?.tick ?? []).filter((tick) => tick >= since);
@@ -48,7 +48,7 @@ export function assessTask(task: Outcomes, lateness: Lateness = {}): TaskHealth 
 }
 
 /**
- * Compares the stored state with the clock. Live nodes move the next tick on, so one in the past means that none has.
+ * Compares the stored state with the clock. Live nodes advance `nextTick`, so a past value means that none is up.
  * @param own this node's schedule, if it follows one.
  */
 export function findLateness(state: TaskState, own: Omit<Declared, 'at'> | undefined, now: number): Lateness {
@@ -64,7 +64,7 @@ export function findLateness(state: TaskState, own: Omit<Declared, 'at'> | undef
     return { overrunSince: ifPassed(following > Math.max(last.at, last.tick ?? 0) ? following : nextTick) };
   }
   if (currentPause(settings, now)) return {};
-  // A node that stops its job before it exits explains nothing. A live one notes the stop again at each tick.
+  // A stop just before a node exits doesn't count as `stopped`. A live node records the stop again at each tick.
   if (!own && (settings.stoppedAt ?? -1) >= nextTick) return { isStopped: true };
   const resumedAt = settings.pauses.at(-1)?.until ?? 0;
   const isOver = record.tick >= nextTick || (isTime(Number(schedule)) && isPausedTick(settings, nextTick));

@@ -14,7 +14,7 @@ import { parseJson } from '../../../shared/parse-json.js';
 export interface StartedTask {
   readonly host: string;
   readonly pid: number;
-  /** Settles like the run. For a run on another node, it has no value, and an error is only its text in the record. */
+  /** Settles when the run does. A remote run resolves to undefined, or rejects with only the recorded error text. */
   readonly ended: Promise<unknown>;
 }
 
@@ -49,7 +49,7 @@ const [OFFER_TIMEOUT_MS, HEARTBEAT_MS, CONTACT_TIMEOUT_MS] = [3_000, 2_000, 30_0
 /** Lets clients start each other's tasks, and notify each other of a pause. No tick depends on these messages. */
 export class TaskPeers {
   private subscription: PeerSubscription | undefined;
-  /** Resolves to whether messages arrive. */
+  /** Resolves to whether the subscription has opened. */
   private isOpen: Promise<boolean> | undefined;
   /** This client's requests, by their ID. */
   private readonly requests = new Map<string, (reply: Reply | Error) => void>();
@@ -139,7 +139,7 @@ export class TaskPeers {
     const { engine, tasks } = this.locks;
     const key = taskKey(name);
     tasks.find(key)?.refresh(wasRemoved);
-    // Not through the task, whose metrics remain after it has been garbage-collected.
+    // Notify the monitor directly, because a task's metrics remain after the task has been garbage-collected.
     if (wasRemoved) engine.monitor.notify((all) => all.taskRemoved?.({ template: key }));
   }
 
@@ -173,7 +173,7 @@ export class TaskPeers {
       await started.ended;
       await reply({ type: 'ended' });
     } catch (error) {
-      // Only this node's log can have the stack.
+      // Log the error here, because the reply doesn't include the stack trace.
       if (hasStarted) task?.logFailure(error);
       const isInvalid = !hasStarted && error instanceof LockArgumentError;
       await reply(
@@ -185,7 +185,7 @@ export class TaskPeers {
     }
   }
 
-  /** Ignores failures: the receiver of a lost message times out. */
+  /** Ignores failures: a client that waits for a lost message times out. */
   private async send(message: Message): Promise<void> {
     await this.locks.deps.store.peers?.say(CHANNEL, JSON.stringify(message)).catch(() => undefined);
   }

@@ -1,4 +1,4 @@
-// The fixed durations of scheduled tasks, in ms. Some are equal, but each has one meaning.
+// The fixed durations of scheduled tasks, in ms. Some values are equal, but each constant has its own meaning.
 
 /** How far apart the nodes' clocks may be. */
 export const MAX_CLOCK_SKEW_MS = 60_000;
@@ -9,13 +9,13 @@ export const WRONG_CLOCK_MS = 3_600_000;
 /** How long a started tick stays locked, so that a node whose clock is behind finds it taken. */
 export const TICK_COOLDOWN_MS = MAX_CLOCK_SKEW_MS;
 
-/** A call counts as a tick that is younger than this. The lock of an older one may be gone. */
+/** A call is matched to a tick only if the tick is younger than this. An older tick's lock may have expired. */
 export const RECENT_TICK_MS = TICK_COOLDOWN_MS;
 
-/** How long a call keeps trying during an outage. The rest of the tick's cooldown is for clocks that differ. */
+/** How long a call retries during an outage. The rest of the tick's cooldown allows for clock skew. */
 export const OUTAGE_RETRY_MS = TICK_COOLDOWN_MS / 2;
 
-/** How old a plain task's tick must be for a check to report it. Until then, a call may be on its way. */
+/** How old a plain task's tick must be before a check reports it as missed. Until then, a call may still arrive. */
 export const MISSED_AFTER_MS = 60_000;
 
 /** How late a recovering task may start a tick that has fired on its node, unless its `wait` is longer. */
@@ -27,7 +27,7 @@ export const START_MS = 4_000;
 /** How long a node leaves a due retry to the nodes whose code allows more attempts. */
 export const RETRY_LEFT_TO_OTHERS_MS = 30_000;
 
-/** How long before a tick no check takes a plain task's lock. A node whose clock is ahead may need it already. */
+/** Checks don't acquire a plain task's lock this close to a tick, because a node whose clock is ahead may need it. */
 export const QUIET_BEFORE_TICK_MS = MAX_CLOCK_SKEW_MS;
 
 /** How long after another schedule was due a node keeps checking, because the clocks of its nodes may be behind. */

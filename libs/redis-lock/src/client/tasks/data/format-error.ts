@@ -1,12 +1,12 @@
 import { inspect } from 'node:util';
 import { printable } from '../../../shared/printable.js';
 
-/** How many characters are kept, and how many errors share them. */
+/** The maximum length of the text, and the maximum number of errors in it. */
 const [MAX_LENGTH, MAX_ERRORS] = [400, 4];
 
 const SEPARATOR = '; caused by ';
 
-/** An error and its causes on one line, short and safe to print. It starts with `<name>: `, and never throws. */
+/** Formats an error and its causes as one short, printable line that starts with `<name>: `. Never throws. */
 export function formatError(error: unknown): string {
   const errors = new Set([error]);
   const texts: string[] = [];
@@ -27,7 +27,7 @@ export function formatError(error: unknown): string {
   return texts.map((text) => toLine(text, share)).join(SEPARATOR);
 }
 
-/** Drops stack frames, and cuts out the middle: a message of several lines, such as Prisma's, ends with its reason. */
+/** Drops stack frames and truncates in the middle, because multi-line messages like Prisma's end with the reason. */
 function toLine(text: string, length: number): string {
   const lines = text.split('\n').filter((line) => !/^\s+at /.test(line));
   const line = printable(lines.flatMap((each) => each.trim() || []).join(' '));

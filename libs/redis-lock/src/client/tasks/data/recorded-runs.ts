@@ -22,7 +22,7 @@ export function hasStarted(record: TaskRecord, tick: number): boolean {
   return record.tick === tick || record.runs.some((run) => run.tick === tick);
 }
 
-/** Whether a listener's run of a tick was abandoned. Redoing that again could go on forever. */
+/** Whether a listener's rerun of a tick was abandoned. Rerunning such a tick again could loop forever. */
 export function hasAbandonedRedo({ runs }: TaskRecord, tick: number | undefined): boolean {
   return runs.some((run) => run.tick === tick && run.byListener && run.abandoned);
 }
@@ -46,7 +46,7 @@ export function withStart(
 }
 
 /**
- * Ends the run that {@link withStart} has added. A success ends the retries of its tick, also if the run was by hand.
+ * Ends the run that {@link withStart} added. A successful run, even one by hand, ends the retries of its tick.
  * @param error undefined for a success.
  */
 export function withEnd(

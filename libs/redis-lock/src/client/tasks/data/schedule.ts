@@ -3,16 +3,16 @@ import { RECENT_TICK_MS } from './durations.js';
 /** A luxon date, which the `cron` package calculates with. */
 interface DateLike {
   readonly hour?: number;
-  /** From UTC, in minutes. */
+  /** The UTC offset, in minutes. */
   readonly offset?: number;
   readonly zoneName?: string | null;
   minus?(ms: number): DateLike;
   toMillis(): number;
 }
 
-/** The part of `CronTime` that we use. It comes from the `cron` package, with which `@nestjs/schedule` runs its jobs. */
+/** The part of `CronTime` that we use. The class comes from `cron`, the package behind `@nestjs/schedule`. */
 export interface CronTimeLike {
-  /** Whether it's a single date instead of an expression. */
+  /** Whether the schedule is a single date instead of an expression. */
   readonly realDate?: boolean;
   readonly source?: unknown;
   readonly timeZone?: string | undefined;
@@ -26,9 +26,9 @@ export interface CronTimeLike {
 /** Consecutive ticks, in ms since 1970. */
 export interface TickRange {
   readonly firstTick: number;
-  /** The last of them. */
+  /** The last tick of the range. */
   readonly tick: number;
-  /** How many there are, up to 100. */
+  /** The number of ticks, capped at 100. */
   readonly count: number;
 }
 
@@ -46,7 +46,7 @@ const LONGEST_CHANGE_MS = 2 * HOUR_MS;
 /** Counting stops here: a task that runs every second may have been down for weeks. */
 const MAX_COUNTED_TICKS = 100;
 
-/** How many schedules are shared, and how many results each of them remembers. */
+/** How many schedules are cached, and how many results each schedule caches. */
 const [MAX_CACHED_SCHEDULES, MAX_CACHED_RESULTS] = [1_000, 32];
 
 export function isCronTime(value: unknown): value is CronTimeLike {
@@ -66,7 +66,7 @@ export class Schedule {
   private constructor(
     private readonly time: CronTimeLike,
     private readonly zone: string | undefined,
-    /** Differs between schedules whose ticks differ: `0 2 * * * Europe/Paris`. */
+    /** Identifies the schedule: `0 2 * * * Europe/Paris`. Schedules with different ticks have different texts. */
     readonly text: string,
   ) {}
 
@@ -91,13 +91,13 @@ export class Schedule {
     return firing?.at ?? Infinity;
   }
 
-  /** Whether `cron` has fired in the minute up to a time, but for no tick. */
+  /** Whether `cron` fired in the minute up to `now` at a time that isn't a tick. */
   isExtra(now: number): boolean {
     const firing = this.time.realDate ? undefined : this.firingAfter(now - RECENT_TICK_MS);
     return firing !== undefined && firing.at <= now && !firing.isTick;
   }
 
-  /** The last tick that is later than `after` and no later than `until`. Found by bisection: `cron` only looks ahead. */
+  /** The last tick later than `after` and no later than `until`. Found by bisection: `cron` only looks ahead. */
   last(after: number, until: number): number | undefined {
     let last = after < until ? this.next(after) : Infinity;
     if (last > until) return undefined;
@@ -121,13 +121,13 @@ export class Schedule {
   }
 
   /**
-   * The last tick in the minute up to a time.
+   * The last tick in the minute up to `now`.
    * @param expected the tick that was due next, if the caller knows it. That saves calculations.
    */
   recent(now: number, expected = Infinity): number | undefined {
     const isRecent = (tick: number): boolean => tick <= now && now - tick < RECENT_TICK_MS;
     if (isRecent(expected) && this.next(expected) > now) return expected;
-    // Nearly every call comes within a second, which leaves few ticks to search even if there's one every second.
+    // Nearly every call comes within a second of its tick. Searching that second first is cheap for any schedule.
     const tick = this.last(now - 1_000, now) ?? this.last(now - RECENT_TICK_MS, now);
     if (tick !== undefined || this.time.realDate) return tick;
     // A tick that a clock change has moved, such as a skipped 02:30 that fires at 03:30, is only found by a search that
@@ -158,7 +158,7 @@ export class Schedule {
   }
 
   private firingAfter(after: number): Firing | undefined {
-    // When the clocks go back, the arithmetic may find no later date for an hour.
+    // When the clocks go back, `cron` may fail to find a next date for an hour.
     return this.calculate(after) ?? this.calculate(after + HOUR_MS);
   }
 
@@ -173,7 +173,7 @@ export class Schedule {
     try {
       let date = this.time.getNextDateFrom(new Date(after), this.zone);
       const earlier = date.minus?.(LONGEST_CHANGE_MS);
-      // Of a local time that occurs twice, `cron` only finds the first if the clocks went back by an hour or less.
+      // If a local time occurs twice, `cron` finds the first occurrence only for a clock change of an hour or less.
       if (earlier && earlier.toMillis() > after && earlier.hour === date.hour) date = earlier;
       return date.toMillis() > after ? { at: date.toMillis(), isTick: this.isTick(date) } : undefined;
     } catch {
@@ -182,9 +182,9 @@ export class Schedule {
   }
 
   /**
-   * Around a clock change, `cron` fires at times that the expression doesn't name, such as 01:00 for `0 2 * * *`. Such a
-   * time counts only in place of a skipped one. A local time that occurs twice counts once, unless the task is also due
-   * an hour before and after it.
+   * Around a clock change, `cron` fires at times that don't match the expression, such as 01:00 for `0 2 * * *`. Such a
+   * time is a tick only if it replaces a skipped time. A local time that occurs twice counts once, unless the task is
+   * also due an hour before and after it.
    */
   private isTick(date: DateLike): boolean {
     const offsetAt = (agoMs: number): number => (date.minus?.(agoMs).offset ?? 0) * 60_000;
@@ -201,18 +201,18 @@ export class Schedule {
   }
 }
 
-/** Each version of `cron` stores a zone or an offset in its own way, but all of them return their dates in it. */
+/** Reads the zone from a returned date, because each version of `cron` stores the zone or offset differently. */
 function zoneOf(time: CronTimeLike): string | undefined {
   try {
-    // Luxon may name an offset `UTC+0:2`, which it can't read back.
+    // Luxon may format an offset as `UTC+0:2`, which it can't parse.
     return time.sendAt?.().zoneName?.replace(/:(\d)$/, ':0$1');
   } catch {
-    // No date ever matches.
+    // The expression matches no date.
     return undefined;
   }
 }
 
-/** Adds an entry, and drops the oldest one beyond a limit. */
+/** Adds an entry, and evicts the oldest one if the map exceeds the limit. */
 function setBounded<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, limit: number): void {
   map.set(key, value);
   if (map.size > limit) map.delete(map.keys().next().value as Key);

@@ -1,4 +1,4 @@
-/** Starts the key of every scheduled task. */
+/** The key prefix of every scheduled task. */
 export const TASK_PREFIX = 'scheduler:';
 
 const SETTINGS_PREFIX = 'scheduler-settings:';
@@ -38,7 +38,7 @@ export function parseTaskNames(key: string): string[] {
   return name.endsWith(HISTORY_SUFFIX) ? [name, name.slice(0, -HISTORY_SUFFIX.length)] : [name];
 }
 
-/** Whether it's the key of a tick or of a task's settings. No work of the application runs under those keys. */
+/** Whether a key belongs to a tick or to a task's settings. No application code runs under those keys. */
 export function isTaskBookkeeping(key: string): boolean {
   return key.startsWith(SETTINGS_PREFIX) || (key.startsWith(TASK_PREFIX) && /:\d{4}-\d\d-\d\dT[\d:.]{12}Z$/.test(key));
 }

@@ -7,18 +7,18 @@ import { throwInvalidOption } from '../../../shared/invalid-option.js';
 /** Options of a scheduled task. `wait` defaults to 0, a single attempt to get the lock. */
 export interface TaskOptions extends Omit<AccessOptions, 'signal' | 'reentrant'> {
   /**
-   * Runs a tick that no node started, as long as it's younger than this. Of several missed ticks, only the latest runs.
-   * Needs a cron schedule.
+   * Runs a tick that no node started, as long as the tick is younger than this. If several ticks were missed, only the
+   * latest runs. Needs a cron schedule.
    */
   catchUp?: Duration;
   /**
-   * How many times a tick is started at most, from 1 to 1,000, if its run throws or its node dies. With more than one,
-   * the work must be safe to repeat. Needs a cron schedule.
+   * The maximum number of attempts per tick, from 1 to 1,000. A tick is retried if its run throws or its node dies.
+   * With more than one attempt, the work must be safe to repeat. Needs a cron schedule.
    * @default 1
    */
   attempts?: number;
   /**
-   * How long the first retry of a run that has thrown waits. Each further one waits twice as long, up to 60 times this.
+   * The delay before the first retry after a run throws. It doubles with each retry, up to 60 times this value.
    * @default '1s'
    */
   retryDelay?: Duration;
@@ -30,7 +30,7 @@ export interface Recovery {
   readonly catchUpMs: number;
   readonly attempts: number;
   readonly retryDelayMs: number;
-  /** How late a node may start a tick that has fired there, even without `catchUp`. */
+  /** How late a node may start a tick that has fired on that node, even without `catchUp`. */
   readonly graceMs: number;
 }
 
@@ -45,7 +45,7 @@ export function retryDelayAfter(attempt: number, recovery: Recovery | undefined)
 }
 
 /**
- * Returns undefined if neither option is set.
+ * Returns undefined if neither `catchUp` nor `attempts` is set.
  * @throws LockArgumentError for an invalid value.
  */
 export function resolveRecovery(

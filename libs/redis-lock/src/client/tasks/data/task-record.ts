@@ -4,7 +4,7 @@ import { parseJson } from '../../../shared/parse-json.js';
 /** How many runs of a task are remembered. */
 export const KEPT_RUNS = 20;
 
-/** How long a record stays in the store, in ms. A monthly task is still there after a deployment. */
+/** How long a record stays in the store, in ms. Long enough for a monthly task's record to survive a deployment. */
 export const KEPT_MS = 35 * 24 * 3_600_000;
 
 /** One attempt at a tick. */
@@ -18,22 +18,22 @@ export interface Declared {
   readonly at: number;
   /** Names the task's code: `Jobs.report`. */
   readonly called?: string | undefined;
-  /** Undefined if the node knows none. */
+  /** Undefined if the node doesn't know the schedule. */
   readonly schedule?: string | undefined;
   readonly nextTick?: number | undefined;
 }
 
-/** What all nodes know about a task's runs. Only the holder of its lock can write it. Times are in ms since 1970. */
+/** A task's runs, shared by all nodes. Only the holder of the task's lock can write it. Times are in ms since 1970. */
 export interface TaskRecord {
-  /** The schedule whose ticks `catchUp` and `attempts` follow; empty if no node with these options has seen the task. */
+  /** The schedule whose ticks `catchUp` and `attempts` follow; empty if no node with either has seen the task. */
   readonly schedule: string;
-  /** Since when that schedule has applied. Earlier ticks don't count as missed. */
+  /** When `schedule` took effect. Earlier ticks don't count as missed. */
   readonly since: number;
   /** The latest tick that was started, paused or reported as missed; 0 if there is none. */
   readonly tick: number;
   /**
-   * With `catchUp` or `attempts`: the attempt that is running, or that has failed and is followed by another at
-   * `retryAt`. `attempts` is the limit of the node that started it.
+   * With `catchUp` or `attempts`: the attempt that is running, or that has failed and will be retried at `retryAt`.
+   * `attempts` is the limit on the node that started the attempt.
    */
   readonly open?: (Attempt & { readonly attempts?: number | undefined; readonly retryAt?: number }) | undefined;
   readonly lastSuccess?: number | undefined;
@@ -48,7 +48,7 @@ export interface TaskRecord {
 /** The record of a task that the store doesn't know. */
 export const NO_RECORD: TaskRecord = { schedule: '', since: 0, tick: 0, runs: [] };
 
-/** Reads a stored record. A damaged one counts as lost, so that it can't stop the task for good. */
+/** Parses a stored record. A corrupt record counts as missing, so that it can't block the task forever. */
 export function parseRecord(text: string | undefined): TaskRecord | undefined {
   const record = parseJson(text) as TaskRecord | null | undefined;
   if (typeof record?.schedule !== 'string') return undefined;
@@ -73,8 +73,8 @@ export function parseHistory(text: string | undefined): TaskRecord | undefined {
 }
 
 /**
- * Marks the runs that never ended. Only a caller that holds the task's lock, or finds it free, can be sure that they
- * never will.
+ * Marks unfinished runs as abandoned. Only a caller that holds the task's lock, or finds it free, can be sure that
+ * those runs will never finish.
  */
 export function markAbandoned(record: TaskRecord): TaskRecord {
   const running = record.runs.findIndex(isRunning);

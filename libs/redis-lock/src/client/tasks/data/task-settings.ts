@@ -7,7 +7,7 @@ const KEPT_PAUSES = 20;
 /** A period in which no run starts, in ms since 1970. A tick at `until` runs. */
 export interface Period {
   readonly since: number;
-  /** Undefined while it has no end. */
+  /** Undefined if the period is open-ended. */
   readonly until?: number | undefined;
 }
 
@@ -17,9 +17,9 @@ export interface Pause extends Period {
   readonly resumedBy?: string | undefined;
 }
 
-/** What is stored about a task apart from its record, because it must be writable during a run. */
+/** The task state that is stored separately from the record, because it must be writable during a run. */
 export interface TaskSettings {
-  /** In the order in which they were made. Their times come from different clocks, and may overlap. */
+  /** In order of creation. The pauses' times come from different clocks, and may overlap. */
   readonly pauses: readonly Pause[];
   readonly declared?: Declared | undefined;
   /** When a node last saw that the application had stopped or deleted its job. */
@@ -36,7 +36,7 @@ export function parseSettings(text: string | undefined): TaskSettings | undefine
   return { ...settings, pauses, declared: parseDeclared(settings.declared), stoppedAt };
 }
 
-/** The pause that is in force. Its start is ignored, because that comes from another clock. */
+/** Returns the active pause. Ignores its start time, which comes from another node's clock. */
 export function currentPause({ pauses }: TaskSettings, now: number): Pause | undefined {
   const last = pauses.at(-1);
   return last && last.resumedBy === undefined && (last.until ?? Infinity) > now ? last : undefined;
@@ -59,7 +59,7 @@ export function spansOutside(periods: readonly Period[], start: number, end: num
   return spans.filter(([after, until]) => after < until);
 }
 
-/** Starts a pause, or gives the current one another end. */
+/** Starts a pause, or changes the end of the current one. */
 export function withPause(settings: TaskSettings, { since, until, by }: Pause): TaskSettings {
   const current = currentPause(settings, since);
   const earlier = settings.pauses.filter((pause) => pause !== current);

@@ -2,7 +2,7 @@ import { time } from '../../../shared/time.js';
 import type { Declared } from './task-record.js';
 import { OUTAGE_RETRY_MS } from './durations.js';
 
-/** Where a run stands in its schedule. */
+/** A run's position in its schedule. */
 export interface Timing {
   /** In ms since 1970; undefined if the schedule has no fixed times, or if the run belongs to none of them. */
   readonly tick?: number | undefined;
@@ -13,9 +13,9 @@ export interface Timing {
 /** The period of a yearly task, in ms. */
 export const LONGEST_PERIOD_MS = 366 * 24 * 3_600_000;
 
-/** The part of each period in which a task isn't locked, because a timer can be later at one tick than at the next. */
+/** The fraction of each period in which a task is unlocked, because a timer's delay varies from tick to tick. */
 const FREE_SHARE = 0.1;
-/** The minimum of that part, in ms, if each tick has its own lock as well. */
+/** The minimum unlocked time per period, in ms, if each tick also has its own lock. */
 const FREE_MS = 500;
 
 /** The period of a declared schedule, in ms; undefined unless it's an interval. */
@@ -30,9 +30,9 @@ export function nextDueAt({ at, schedule, nextTick }: Declared): number | undefi
 }
 
 /**
- * The deadline for retrying a run while Redis is unavailable, in ms since 1970. Undefined for a call outside of a
- * schedule, but any call of a `@Timeout` method may be the timer's.
- * An interval that started any later would still be locked when it's due again.
+ * The deadline for retrying a run while Redis is unavailable, in ms since 1970. Undefined for an unscheduled call,
+ * except on a `@Timeout` method, where any call may come from the timer. If an interval's run started after the
+ * deadline, the task would still be locked when it's next due.
  */
 export function retryDeadline({ tick, periodMs }: Timing, isTimeout = false): number | undefined {
   if (tick !== undefined) return tick + Math.min(OUTAGE_RETRY_MS, (periodMs ?? Infinity) * (1 - FREE_SHARE));

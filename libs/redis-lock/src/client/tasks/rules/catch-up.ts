@@ -1,5 +1,6 @@
-// Of the ticks after a recovering task's cursor, the latest runs if it's young enough. All others were missed, unless
-// they were paused or the job was switched off. A run that was still going is no explanation here.
+// A recovering task runs the latest tick after its cursor, if that tick is recent enough. The other ticks after the
+// cursor count as missed, unless the task was paused or the job was switched off. Ticks that were skipped during a run
+// count as missed too.
 import { currentPause, isPausedTick, spansOutside } from '../data/task-settings.js';
 import { latestDeclared } from '../data/task-state.js';
 import type { Recovery } from '../data/task-options.js';
@@ -9,8 +10,8 @@ import type { Facts, ScheduleView } from './model.js';
 import type { Finding, RuleFacts } from './plan.js';
 
 /**
- * Moves the cursor past the ticks that aren't caught up: those from before the task had these options or this schedule,
- * and those of a stopped job. The former are reported as a plain task's would be.
+ * Advances the cursor past the ticks that are never caught up: those from before the task had these options or this
+ * schedule, and those of a stopped job. The first group is reported by the rules for plain tasks.
  */
 export function followSchedule(facts: RuleFacts): Finding {
   const { view, now } = facts;
@@ -42,17 +43,17 @@ export function catchUp(facts: Facts): Finding {
 }
 
 function recoveringCursor({ record }: Facts, { fired }: ScheduleView): number {
-  // A tick that has fired is real, whatever the record says about the schedule.
+  // A tick that has fired on this node always counts, whatever the record says about the schedule.
   return Math.max(record.tick, Math.min(record.since, (fired?.firstTick ?? Infinity) - 1));
 }
 
-/** Returns 0 if there is none. */
+/** Returns 0 if no unpaused tick is found. */
 function latestUnpausedTick({ settings, now }: Facts, { schedule, fired }: ScheduleView, cursor: number): number {
   const ticks = spansOutside(settings.pauses, cursor, now).map((span) => schedule.last(...span) ?? 0);
   return Math.max(0, ...ticks, fired && !isPausedTick(settings, fired.tick) ? fired.tick : 0);
 }
 
-/** The cursor stays before the latest of them, because a node whose clock is behind may still end the pause earlier. */
+/** Stops the cursor short of recent paused ticks: a node whose clock is behind may still end the pause before them. */
 function passPausedTicks({ record, now }: Facts, { schedule }: ScheduleView, cursor: number): Finding {
   return { record: { ...record, tick: schedule.last(cursor, now - MAX_CLOCK_SKEW_MS) ?? record.tick } };
 }
@@ -65,18 +66,18 @@ function stateOfTick(
   if (record.runs.some((run) => run.tick === tick && run.by !== undefined && !run.failed)) return 'done';
   const ageMs = now - tick;
   if (ageMs < catchUpMs) return 'due';
-  // A node on which the tick has fired may start it during the grace period, or right after a call that came later.
+  // A node on which the tick has fired may start it during the grace period, or right after a late call.
   if (view?.fired?.tick === tick && (ageMs < graceMs || now < view.fired.calledAt + START_MS)) return 'due';
   return ageMs < graceMs ? 'left-to-others' : 'missed';
 }
 
-/** Since when the record's ticks have been those of this node's schedule. */
+/** The time from which the record has followed this node's schedule. */
 function followedSince(facts: Facts, { schedule, noticedAt }: ScheduleView): number {
   const { schedule: text, since, declared } = facts.record;
-  // Plain tasks leave `text` alone, so after a rollback it can be ours although another has applied.
+  // Plain tasks don't update `text`, so after a rollback it can match even though another schedule applied in between.
   if (text === schedule.text)
     return (latestDeclared(facts)?.schedule ?? text) === text ? since : Math.max(since, noticedAt);
-  // Another spelling, or another schedule with the same next tick, still owes that tick.
+  // The declared next tick is still due if the new schedule has it too, as when only the notation has changed.
   const isSameTick = declared?.schedule === text && declared.nextTick === schedule.next(declared.at);
   return isSameTick ? Math.max(since, declared.at) : facts.now;
 }

@@ -6,25 +6,25 @@
 //
 // The states of a tick:
 // - *pending*: it's due, and may still be started or retried. Nodes keep checking.
-// - *running*: the record has its start. If the task's lock is free or has a new holder, the run was *abandoned*.
+// - *running*: its start is recorded. If the task's lock is free or has a new holder, the run was *abandoned*.
 // - *settled*: it has run, the record explains why it hasn't, or it was reported as *missed* or *exhausted*.
 //
-// No state is stored per tick. Instead, a *cursor* says up to when the ticks are accounted for. There are two kinds of
-// task, because their cursors promise different things:
-// - A *plain* task (`plain-task.ts`) runs only when it's called, so a check that held its lock at a tick would cost that
-//   tick. Checks move its cursor by declaring in the settings, and a late call may still run a tick behind the cursor.
+// No state is stored per tick. Instead, a *cursor* marks the time up to which all ticks are accounted for. There are
+// two kinds of task, whose cursors give different guarantees:
+// - A *plain* task (`plain-task.ts`) runs only when it's called, so it would skip a tick if a check held its lock just
+//   then. Checks advance its cursor by declaring in the settings. A late call may still run a tick behind the cursor.
 // - A *recovering* task (`recovering-task.ts`) has `catchUp` or `attempts`, so checks start runs too. Its cursor is in
 //   the record, and is final: apart from a retry, a tick behind it starts only by hand.
 //
-// The life of a decision:
-// 1. A node wakes, and checks if that is due: `next-check.ts`.
-// 2. It reads the state, inspects the locks that `decideInspection` names, and asks `decideCheck`.
-// 3. If there's something to write, it takes the task's lock. A call and a run by hand begin here.
-// 4. It reads the state again, and asks `decide`. It reports the problems, writes the record, and does the work.
+// The steps of a decision:
+// 1. A node wakes, and starts a check if one is due: `next-check.ts`.
+// 2. It reads the state, inspects the locks that `decideInspection` names, and calls `decideCheck`.
+// 3. If there's something to write, it acquires the task's lock. A call and a run by hand begin here.
+// 4. It reads the state again, and calls `decide`. It reports the problems, writes the record, and does the work.
 //
 // The invariants:
-// - Only the holder of the task's lock reports a problem or starts a run, and only from what it has read under that lock.
-// - A cursor passes a tick only after a node has looked whether that tick was missed.
+// - Only the holder of the task's lock reports a problem or starts a run, based only on what it read under that lock.
+// - A cursor advances past a tick only after a node has determined whether that tick was missed.
 // - A retry comes before any newer tick.
 import { hasAbandonedRedo, type NewRun } from '../data/recorded-runs.js';
 import { currentPause, isPausedTick } from '../data/task-settings.js';
@@ -43,7 +43,7 @@ import { plainTask } from './plain-task.js';
 import { recoveringTask } from './recovering-task.js';
 
 /**
- * Decides under the task's lock.
+ * Decides what to report, record and run. The caller holds the task's lock.
  * @param request undefined if the node only brings the record up to date.
  */
 export function decide(facts: Facts, request?: RunRequest): Decision {

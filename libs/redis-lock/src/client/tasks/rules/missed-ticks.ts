@@ -1,6 +1,6 @@
-// A tick that was due has run, or the record explains why not: a pause, a job that was switched off, or a run or
-// cooldown that was still going. Any other tick was missed. A recovering task has a stricter rule for the ticks since it
-// got its options: see `catch-up.ts`.
+// A due tick counts as missed unless it has run or the record *explains* why it hasn't: a pause, a job that was
+// switched off, or a run or cooldown in progress. A recovering task applies a stricter rule to the ticks since it got
+// its options: see `catch-up.ts`.
 import type { RecordedRun } from '../../../shared/task-status.js';
 import type { TaskRecord } from '../data/task-record.js';
 import { spansOutside, type Period } from '../data/task-settings.js';
@@ -10,7 +10,7 @@ import { MAX_CLOCK_SKEW_MS, TICK_COOLDOWN_MS, WRONG_CLOCK_MS } from '../data/dur
 import type { Facts, ScheduleView } from './model.js';
 import type { Finding } from './plan.js';
 
-/** The ticks after a plain task's cursor, up to a time, that haven't run and that the record doesn't explain. */
+/** The ticks between a plain task's cursor and `until` that haven't run and that the record doesn't explain. */
 export function unexplainedTicks(facts: Facts, view: ScheduleView, until: number): TickRange[] {
   const { record, settings, policy } = facts;
   const { schedule } = view;
@@ -20,7 +20,7 @@ export function unexplainedTicks(facts: Facts, view: ScheduleView, until: number
   const runs = record.runs.flatMap((run) => explainedBy(run, schedule, policy.minHoldMs));
   const spans = spansOutside([...settings.pauses, ...runs], after, until);
   if (cursor !== undefined) return spans.flatMap((span) => schedule.between(...span) ?? []);
-  // Of a schedule that a deployment has replaced, only the next tick is known.
+  // If a deployment has replaced the schedule, only the old schedule's next tick is known.
   const tick = latestDeclared(facts)?.nextTick ?? Infinity;
   const isMissed = tick < view.upSince && spans.some(([from, to]) => from < tick && tick <= to);
   return isMissed ? [{ firstTick: tick, tick, count: 1 }] : [];
@@ -36,13 +36,13 @@ export function isCursorBehind(facts: Facts, { schedule }: ScheduleView): boolea
 export function switchedOffUntil({ record, settings, now }: Facts, view: ScheduleView): number {
   const stoppedAt = trusted(settings.stoppedAt, now);
   if (stoppedAt <= Math.max(record.since, record.tick)) return Math.max(stoppedAt, view.stoppedTicksUntil);
-  // It's still stopped after a restart, or it has been created again on a node that was up all the time.
+  // The job is still stopped after a restart, or was recreated on a node that stayed up.
   return Math.max(stoppedAt, view.stoppedAt, stoppedAt > view.upSince ? view.noticedAt : 0);
 }
 
 /**
- * The latest tick that isn't known to have started, if its lock can still tell. A node of an earlier release may leave
- * no other trace of its run.
+ * The latest tick that isn't known to have started, if it's recent enough for its lock to still exist. A node of an
+ * earlier release may leave no other trace of its run.
  */
 export function tickToInspect({ record, now }: Facts, { schedule, lastStartedTick }: ScheduleView): number | undefined {
   return schedule.last(Math.max(lastStartedTick, record.tick, now - TICK_COOLDOWN_MS - MAX_CLOCK_SKEW_MS), now);
@@ -56,7 +56,10 @@ export function withMissed(record: TaskRecord, missed: readonly TickRange[]): Fi
   };
 }
 
-/** A settled check moves it by declaring the next tick, and so do a start and a report. Undefined for a new schedule. */
+/**
+ * A plain task's cursor; undefined for a new schedule. It advances when a settled check declares the next tick, when a
+ * tick starts, and when a tick is reported as missed.
+ */
 function plainCursor(facts: Facts, { text }: Schedule): number | undefined {
   const { schedule, nextTick, at = 0 } = facts.settings.declared ?? facts.record.declared ?? {};
   const isSame = schedule === text && latestDeclared(facts)?.schedule === text;

@@ -1,4 +1,4 @@
-// What the rules get and return. `decide.ts` explains the terms. Times are in ms since 1970.
+// The inputs and outputs of the rules. `decide.ts` explains the terms. Times are in ms since 1970.
 import type { LockError } from '../../../shared/lock.errors.js';
 import type { LockState } from '../../../store/lock-store.js';
 import type { NewRun } from '../data/recorded-runs.js';
@@ -8,7 +8,7 @@ import type { Recovery } from '../data/task-options.js';
 import type { Schedule, TickRange } from '../data/schedule.js';
 import type { Timing } from '../data/tick-timing.js';
 
-/** The options of a task as they apply on one client, with its defaults and its store. */
+/** A task's effective options on one client, given that client's defaults and store. */
 export interface TaskPolicy {
   /** Whether the store keeps records of tasks. */
   readonly storeKeepsRecords: boolean;
@@ -16,7 +16,7 @@ export interface TaskPolicy {
   readonly recovery: Recovery | undefined;
   /** Whether a run fails if it can't be recorded. */
   readonly needsRecord: boolean;
-  /** Whether a tick stays with the node that has got its lock, because no other would take it over. */
+  /** Whether the node that acquires a tick's lock must run the tick, because no other node would take it over. */
   readonly ownsClaimedTick: boolean;
   /** The period of a task that runs at intervals. */
   readonly intervalMs: number | undefined;
@@ -34,7 +34,7 @@ export interface ScheduleView {
   readonly upSince: number;
   /** The upcoming tick when the node last woke. */
   readonly next: number;
-  /** The first and last tick that fired here and aren't in the record yet, and when the call for the last one came. */
+  /** The first and last unrecorded ticks that fired on this node, and the time of the call for the last one. */
   readonly fired?: { readonly firstTick: number; readonly tick: number; readonly calledAt: number } | undefined;
   /** The latest tick that some node is known to have started, even without a record. */
   readonly lastStartedTick: number;
@@ -46,18 +46,18 @@ export interface ScheduleView {
 /** What a decision depends on. */
 export interface Facts extends TaskState {
   readonly policy: TaskPolicy;
-  /** Undefined if the cron job is missing or stopped, and for a run that doesn't come from it. */
+  /** Undefined if the cron job is missing or stopped, or if the run doesn't come from the job. */
   readonly view: ScheduleView | undefined;
   readonly now: number;
 }
 
-/** A check doesn't hold the task's lock, so it needs to know more. */
+/** The extra facts that a check needs, because it doesn't hold the task's lock. */
 export interface CheckFacts extends Facts {
   /** A time before the state was read. The state says nothing about later ticks. */
   readonly readAt: number;
   /** Whether the application has stopped or deleted a job that ran on this node. */
   readonly wasStopped: boolean;
-  /** The start of the run that is going on this node. */
+  /** The start time of the run in progress on this node. */
   readonly ownRunAt: number | undefined;
   /** See {@link CheckDecision.watchUntil}. Undefined at the node's first check. */
   readonly watchUntil: number | undefined;
@@ -65,13 +65,13 @@ export interface CheckFacts extends Facts {
   readonly lock?: LockState | undefined;
 }
 
-/** A run that someone asks for. */
+/** A request to start a run. */
 export interface RunRequest extends Timing {
   /** The operator's name, for a run by hand. */
   readonly by?: string | undefined;
-  /** For a run by hand from a listener: the record at the time of its event. Later runs push earlier ones out. */
+  /** For a run that a listener starts: the record at the time of the event, because newer runs evict older ones. */
   readonly reported?: TaskRecord | undefined;
-  /** Set if the node starts it by itself, for `catchUp` or `attempts`. */
+  /** Set if the node starts the run without a call, for `catchUp` or `attempts`. */
   readonly attempt?: number | undefined;
 }
 
@@ -84,12 +84,12 @@ export type TaskProblem =
 /** Why a node doesn't start a run. If no field is set, another run has priority. */
 export interface Skipped {
   readonly error?: LockError;
-  /** The tick, if some node has it or has had it. */
+  /** The tick, if some node has already claimed it. */
   readonly takenTick?: number | undefined;
   readonly isPaused?: true;
 }
 
-/** What the record calls for, provided that no run is going. */
+/** The actions that the record requires, assuming that no run is in progress. */
 export interface Plan {
   /** The record once the problems are reported, and before a run starts. */
   readonly record: TaskRecord;
@@ -116,33 +116,33 @@ export interface Inspection {
 /** What a check does. */
 export type CheckDecision = {
   /**
-   * A run that was going at this node's startup may be that of a crashed node, so it's watched until its lease would
-   * end. 0 after that.
+   * A run that was in progress when this node started may belong to a crashed node. This node watches the run until
+   * this time, when its lease would expire. 0 after that.
    */
   readonly watchUntil?: number;
 } & (
   | {
       /** Nothing is left to do until the next tick. */
       readonly action: 'settle';
-      /** Whether to declare this node's schedule even if the stored one is as new. */
+      /** Whether to declare this node's schedule even if it's no newer than the stored one. */
       readonly mustDeclare: boolean;
     }
   | { readonly action: 'wait' }
   | {
-      /** Take the task's lock and decide again. */
+      /** Acquire the task's lock and decide again. */
       readonly action: 'lock';
       /** Undefined if there are only problems to report. */
       readonly run?: RunRequest | undefined;
-      /** If set, the node first makes sure that the lock is free for such a run, and that no call here wants it. */
+      /** If set, the node first verifies that the lock is free for such a run, and that no local call is starting. */
       readonly ifFreeFor?: Timing;
     }
 );
 
 /** The decisions in which plain and recovering tasks differ. */
 export interface TaskKind {
-  /** @param starting the tick that this node is about to start, after which no earlier one will. */
+  /** @param starting the tick that this node is about to start. No earlier tick will start after it. */
   plan(facts: Facts, starting?: number): Plan;
-  /** What becomes of a call for a tick that the plan doesn't ask for, and that isn't paused. */
+  /** Decides whether to run a call whose tick is neither due in the plan nor paused. */
   decideCall(facts: Facts, tick: number): NewRun | Skipped;
   decideInspection(facts: CheckFacts): Inspection;
   decideCheck(facts: CheckFacts): CheckDecision;

@@ -1,10 +1,11 @@
-// When a node looks at a task again. To *wake* is to look at the local job, which the application may have stopped or
-// changed without telling us. To *check* is to read the store too. A node checks:
+// Decides when a node next looks at a task. To *wake* is to read the local job, which the application may have stopped
+// or changed without telling us. To *check* is to read the store too. A node checks:
 // - at startup, and when its job has changed or its clock was set back,
 // - after each tick, and then with a backoff until `decideCheck` settles,
 // - with the same backoff after a check has failed: see `repeatsFailedCheck`,
 // - after some events: see `checkDelayAfter`,
-// - when a schedule that it doesn't follow is due, and for `WATCH_OTHER_SCHEDULE_MS` after that: see `otherSchedulesDue`.
+// - when a schedule that it doesn't follow is due, and for `WATCH_OTHER_SCHEDULE_MS` after that: see
+//   `otherSchedulesDue`.
 // Times are in ms since 1970.
 import { backoffDelay } from '../../../shared/backoff.js';
 import { isRunning, type Declared } from '../data/task-record.js';
@@ -24,7 +25,7 @@ const AFTER_EVENT_MS = 500;
 /** How often a node wakes while it has nothing to check, in ms. */
 const IDLE_WAKE_MS = 5_000;
 
-/** In place of a time: a check is due at the next wake. */
+/** A special value of `checkAt`: a check is due at the next wake. */
 export const AT_NEXT_WAKE = 0;
 
 /** What has happened on this node between two checks. */
@@ -34,11 +35,11 @@ export type TaskEvent =
 /** What the next wake depends on. */
 export interface WakeFacts {
   readonly policy: TaskPolicy;
-  /** The cron job at the last wake. `none` if it has never been started on this node. */
+  /** The cron job's state at the last wake. `none` if the job has never been started on this node. */
   readonly job: 'active' | 'stopped' | 'none';
-  /** Infinity if there is none. */
+  /** Infinity if there is no next tick. */
   readonly nextTick: number;
-  /** When a run is expected that this node won't start; Infinity if none is. */
+  /** When a schedule that this node doesn't follow expects a run; Infinity if there is no such run. */
   readonly otherDueAt: number;
   /** When the next check is due, or {@link AT_NEXT_WAKE}. */
   readonly checkAt: number;
@@ -50,18 +51,18 @@ export interface WakeFacts {
 /** How soon a node checks after an event, in ms; undefined if the event changes nothing. */
 export function checkDelayAfter(event: TaskEvent, { recovery }: TaskPolicy, otherDueAt: number): number | undefined {
   if (event.kind === 'changed') return 0;
-  // An interval has no tick after which it would check. And a run may have outlasted another schedule's.
+  // An interval has no ticks to trigger a check. A run that has ended may have outlasted another schedule's tick.
   const isNews =
     event.kind === 'skipped' ? event.tick === undefined && event.error?.code === 'LOCK_BUSY' : otherDueAt < Infinity;
   return recovery || isNews ? AFTER_EVENT_MS : undefined;
 }
 
-/** Whether the timer is set for an earlier event. It then stays, so that a stream of events can't put the check off. */
+/** Whether an earlier event has set the timer. The timer isn't reset then, so events can't keep delaying the check. */
 export function isCheckImminent({ checkAt, backoffStep }: WakeFacts): boolean {
   return checkAt === AT_NEXT_WAKE && backoffStep === 0;
 }
 
-/** After a permanent error, a task that can do without its record waits for the next tick. */
+/** After a permanent error, a task that doesn't need its record waits for the next tick instead of retrying. */
 export function repeatsFailedCheck({ needsRecord }: TaskPolicy, isRetryable: boolean): boolean {
   return needsRecord || isRetryable;
 }
@@ -70,7 +71,7 @@ export function isCheckDue({ checkAt, otherDueAt, wokeAt }: WakeFacts, hasJobCha
   return hasJobChanged || now < wokeAt || now >= Math.min(checkAt, otherDueAt + AFTER_TICK_MS);
 }
 
-/** When the check after a settled one is due. The ticks of a stopped job are checked too, to inform the other nodes. */
+/** When to check again after a settled check. The ticks of a stopped job are checked too, to inform other nodes. */
 export function settledUntil({ job, nextTick }: WakeFacts): number {
   return { active: nextTick + AFTER_TICK_MS, stopped: nextTick, none: Infinity }[job];
 }
@@ -95,8 +96,8 @@ export function decideWake(
 }
 
 /**
- * Whether the node must wake even if the application has dropped the task. It may owe a retry, or have to notice that
- * the job was deleted and tell the other nodes.
+ * Whether the node must wake even if the application no longer references the task. A retry may be pending, or the node
+ * may need to detect that the job was deleted and tell the other nodes.
  */
 export function mustStayAlive({ policy, job, nextTick, otherDueAt, checkAt }: WakeFacts): boolean {
   if (job === 'none') return checkAt === AT_NEXT_WAKE && policy.recovery !== undefined;
@@ -105,7 +106,7 @@ export function mustStayAlive({ policy, job, nextTick, otherDueAt, checkAt }: Wa
 
 /**
  * When the stored schedules expect a run: at their next tick, or two periods after an interval was declared. If their
- * nodes are gone by then, as after a deployment, this node has to declare its own, or the task would look overdue.
+ * nodes are gone by then, as after a deployment, this node must declare its own schedule, or the task looks overdue.
  * @param own undefined unless this node follows a schedule.
  */
 export function otherSchedulesDue(
@@ -116,7 +117,7 @@ export function otherSchedulesDue(
   const { record, settings } = state;
   const dueAtBySchedule = new Map<string, number>();
   const latest = latestDeclared(state) ?? { at: 0 };
-  // A node whose job is stopped says so once the stored tick has passed.
+  // A node whose job is stopped records the stop once the stored tick has passed.
   const isOwed = own !== undefined || (hasBeenActive && (latest.nextTick ?? 0) > (settings.stoppedAt ?? 0));
   const dueAt = nextDueAt(latest);
   if (isOwed && latest.schedule && dueAt) dueAtBySchedule.set(latest.schedule, Math.max(now, dueAt));

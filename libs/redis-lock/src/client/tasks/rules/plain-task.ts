@@ -9,7 +9,7 @@ import { findAbandoned, retryOrGiveUp } from './unfinished-runs.js';
 /** A task without `catchUp` and `attempts`. */
 export const plainTask: TaskKind = { plan, decideCall, decideInspection, decideCheck };
 
-/** The next run reports all earlier ticks. A check reports those that are a minute old, if it's time to. */
+/** A starting run reports all earlier missed ticks. A check reports those a minute old: see `isTimeToReport`. */
 function plan(facts: Facts, starting?: number): Plan {
   const until = starting === undefined ? facts.now - MISSED_AFTER_MS : starting - 1;
   const findMissed = (current: Facts): Finding =>
@@ -17,7 +17,7 @@ function plan(facts: Facts, starting?: number): Plan {
   return applyRules(facts, [findAbandoned, findMissed, retryOrGiveUp]);
 }
 
-/** A report of the tick as missed doesn't stop a late call, but a run by hand that has followed the report does. */
+/** A late call still runs a tick that was reported as missed, unless the tick has since been run by hand. */
 function decideCall({ record, policy: { storeKeepsRecords } }: Facts, tick: number): NewRun | Skipped {
   return storeKeepsRecords && hasStarted(record, tick) ? { takenTick: tick } : { tick, attempt: 1 };
 }
@@ -34,7 +34,7 @@ function decideInspection(facts: CheckFacts): Inspection {
 
 function decideCheck(facts: CheckFacts): CheckDecision {
   const { view, policy, lock, readAt } = facts;
-  // An interval that its own `minHold` skips has no run for periods on end, which mustn't look overdue.
+  // If `minHold` exceeds the interval, whole periods pass without a run. Declare, so the task doesn't look overdue.
   if (!view || !policy.storeKeepsRecords)
     return { action: 'settle', mustDeclare: policy.minHoldMs > (policy.intervalMs ?? Infinity) };
   const { isRunningElsewhere, isBehind, unexplained } = audit(facts, view);
@@ -42,7 +42,7 @@ function decideCheck(facts: CheckFacts): CheckDecision {
   const hasCrashed = lock?.status === 'free';
   if (hasCrashed || unexplained !== undefined)
     return { action: isTimeToReport(view, unexplained, readAt) ? 'lock' : 'wait', watchUntil };
-  // Only its own node knows that a run is still going, so that node moves the cursor past the ticks which it outlasts.
+  // Only the running node knows that its run is alive, so that node advances the cursor past the ticks during the run.
   if (watchUntil > 0 || (isRunningElsewhere && isBehind)) return { action: 'wait', watchUntil };
   return { action: 'settle', mustDeclare: isBehind, watchUntil };
 }
@@ -65,12 +65,15 @@ function audit(facts: CheckFacts, view: ScheduleView): Audit {
   };
 }
 
-/** A recent tick may still start. And near the next, taking the lock could make a node skip it, so its run reports. */
+/**
+ * A recent tick may still start, so it isn't reported yet. Close to the next tick, acquiring the lock could make a node
+ * skip that tick, so the report is left to the next run.
+ */
 function isTimeToReport({ next }: ScheduleView, unexplained: number | undefined, now: number): boolean {
   return now - (unexplained ?? 0) >= MISSED_AFTER_MS && next - now > QUIET_BEFORE_TICK_MS;
 }
 
-/** A run that outlasts the lease with which it was first seen has a live node. A crashed one is watched until it's reported. */
+/** If a run outlasts the lease that was first seen, its node is alive. A crashed run is watched until it's reported. */
 function watchRunUntil({ lock, watchUntil, readAt }: CheckFacts): number {
   if (!lock) return 0;
   if (lock.status === 'free') return watchUntil ?? readAt;

@@ -1,7 +1,7 @@
 import { WRONG_CLOCK_MS } from '../data/durations.js';
 import type { Facts, Plan } from './model.js';
 
-/** The facts, with the record as the earlier rules have left it. */
+/** The facts, including the changes that earlier rules have made to the record. */
 export interface RuleFacts extends Facts {
   /** Whether the stored record comes from a clock that is far ahead. */
   readonly isClockWrong: boolean;

@@ -13,7 +13,7 @@ function plan(facts: Facts): Plan {
   return applyRules(facts, [findAbandoned, followSchedule, retryOrGiveUp, catchUp]);
 }
 
-/** Only the plan starts ticks. This one is behind the cursor, or another has priority. */
+/** Always skips, because only the plan starts ticks. The tick is behind the cursor, or another tick has priority. */
 function decideCall({ record }: Facts, tick: number): Skipped {
   return { takenTick: record.tick >= tick ? tick : undefined };
 }
@@ -22,11 +22,11 @@ function decideInspection(facts: CheckFacts): Inspection {
   return { tick: facts.view && tickToInspect(facts, facts.view) };
 }
 
-/** A run that is still going looks abandoned to the plan. The lock isn't free then, so the check only waits. */
+/** The plan treats a run in progress as abandoned. But that run still holds the lock, so the check only waits. */
 function decideCheck(facts: CheckFacts): CheckDecision {
   const { view, wasStopped } = facts;
   const settle = { action: 'settle', mustDeclare: false } as const;
-  // A tick that has begun gets its retries, even if the job has stopped since.
+  // A tick that has started is still retried, even if the job has stopped since.
   if (!view && !wasStopped) return settle;
   const { dueAttempt, record, isPending } = plan(facts);
   if (dueAttempt) {
@@ -34,6 +34,6 @@ function decideCheck(facts: CheckFacts): CheckDecision {
     return { action: 'lock', run, ifFreeFor: run };
   }
   if (isSameRecord(record, facts.record)) return isPending ? { action: 'wait' } : settle;
-  // If the task was an interval, that keeps its cooldown: its nodes may still be up, and nothing else keeps them apart.
+  // If the task was an interval, keep its cooldown. Old nodes may still be up, and nothing else spaces out their runs.
   return { action: 'lock', ifFreeFor: { periodMs: intervalOf(facts.record.declared?.schedule) } };
 }

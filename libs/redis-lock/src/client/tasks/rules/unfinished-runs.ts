@@ -5,7 +5,7 @@ import { RETRY_LEFT_TO_OTHERS_MS } from '../data/durations.js';
 import type { Facts } from './model.js';
 import type { Finding, RuleFacts } from './plan.js';
 
-/** A run that has no end, although it no longer has the lock, was abandoned. */
+/** A run was abandoned if it no longer holds the lock and its end wasn't recorded. */
 export function findAbandoned({ record }: Facts): Finding {
   const { runs, open } = record;
   const others = runs.filter((run) => isRunning(run) && !(open && isAttempt(run, open)));
@@ -17,8 +17,8 @@ export function findAbandoned({ record }: Facts): Finding {
 }
 
 /**
- * A failed attempt is retried after its delay and an abandoned one at once, but not during a pause. A plain task finds
- * such an attempt if a deployment has removed its options.
+ * Retries a failed attempt after its delay and an abandoned one at once, but not during a pause. A plain task can have
+ * such an attempt if a deployment has removed `catchUp` and `attempts`.
  */
 export function retryOrGiveUp(facts: RuleFacts): Finding {
   const { record, settings, policy, now } = facts;
@@ -35,9 +35,9 @@ export function retryOrGiveUp(facts: RuleFacts): Finding {
   };
 }
 
-/** A node that allows fewer attempts gives the others time to make theirs. */
+/** A node that allows fewer attempts than other nodes gives them time to retry. */
 function isLeftToOthers({ settings, policy, now }: Facts, open: TaskRecord['open'] & { retryAt: number }): boolean {
-  // Earlier releases don't store their limit. A node that has one itself assumes that theirs is no higher.
+  // Earlier releases don't store `attempts`. A node with a limit of its own assumes that their limit is no higher.
   const { attempt, retryAt, attempts = policy.recovery ? 0 : Infinity } = open;
   return attempt < attempts && (currentPause(settings, now) !== undefined || now < retryAt + RETRY_LEFT_TO_OTHERS_MS);
 }
