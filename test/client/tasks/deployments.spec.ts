@@ -276,7 +276,7 @@ describe('a job that the application deletes', () => {
   });
 
   test.each([() => nodes.start({}), () => interval(MINUTE)])(
-    'is listed again if a node still has it',
+    'is listed again if a node still has it (%#)',
     async (start) => {
       const { locks } = start();
       await nodes.until(-30_000);

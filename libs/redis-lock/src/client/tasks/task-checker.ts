@@ -28,7 +28,7 @@ export interface CheckerOwner {
   ownRunAt(): number | undefined;
   isReplaced(): boolean;
   wasStopped(): boolean;
-  /** Starts a catch-up or a retry. Resolves once it has started or was skipped. */
+  /** Starts a catch-up or a retry. Resolves once it has started or was skipped, and rejects if the lock is busy. */
   startWithoutCall(due: DueRun, view: ScheduleView | undefined): Promise<void>;
 }
 

@@ -6,7 +6,7 @@ const [MAX_LENGTH, MAX_ERRORS] = [400, 4];
 
 const SEPARATOR = '; caused by ';
 
-/** Formats an error and its causes as one short, printable line that starts with `<name>: `. Never throws. */
+/** Formats an error and its causes as one short, printable line. An `Error` starts with `<name>: `. Never throws. */
 export function formatError(error: unknown): string {
   const errors = new Set([error]);
   const texts: string[] = [];
