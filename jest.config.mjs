@@ -31,6 +31,8 @@ const common = {
       '@swc/jest',
       {
         swcrc: false,
+        // Inline maps would more than double the text that each spec has to read and parse.
+        sourceMaps: true,
         jsc: {
           target: 'es2023',
           parser: { syntax: 'typescript', decorators: true },

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { CronJob } from 'cron';
 import { Redis } from 'ioredis';
-import { currentTask, type LockClient } from 'nestjs-redis-lock';
+import { currentTask, type LockClient } from 'nestjs-redis-lock/core';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { connected } from '../support/connected.js';
 import { dailyTask } from '../support/daily-task.js';

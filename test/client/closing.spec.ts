@@ -1,5 +1,5 @@
 import { expect, jest, test } from '@jest/globals';
-import { createLockClient, LockShutdownError } from 'nestjs-redis-lock';
+import { createLockClient, LockShutdownError } from 'nestjs-redis-lock/core';
 import { connected } from '../support/connected.js';
 import { dailyTask } from '../support/daily-task.js';
 import { internalsOf } from '../support/internals.js';

@@ -1,5 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import { LockUnavailableError, MemoryLockStore } from 'nestjs-redis-lock';
+import { LockUnavailableError, MemoryLockStore } from 'nestjs-redis-lock/core';
 import { expectBetween } from '../support/bounds.js';
 import { recordEvents, rejection, timed } from '../support/outcomes.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';

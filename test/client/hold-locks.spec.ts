@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { currentLock, holdLocks, LockArgumentError, LockLostError } from 'nestjs-redis-lock';
+import { currentLock, holdLocks, LockArgumentError, LockLostError } from 'nestjs-redis-lock/core';
 import { MemoryFixture, outcomeOf } from '../support/memory-fixture.js';
 import { advanceUntilSettled } from '../support/no-time.js';
 import { recordEvents, rejection } from '../support/outcomes.js';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { LockArgumentError, lockKey, type LockKey } from 'nestjs-redis-lock';
+import { LockArgumentError, lockKey, type LockKey } from 'nestjs-redis-lock/core';
 import { connected } from '../support/connected.js';
 import { rejection } from '../support/outcomes.js';
 import { describeWithRedisServer } from '../support/redis.js';

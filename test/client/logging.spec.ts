@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { createLockClient, type LockClient } from 'nestjs-redis-lock';
+import { createLockClient, type LockClient } from 'nestjs-redis-lock/core';
 
 test('line breaks in a key or a name add no lines to the log', async () => {
   const lines: string[] = [];

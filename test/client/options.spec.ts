@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { createLockClient, LockArgumentError, type LockClient, type LockOptions } from 'nestjs-redis-lock';
+import { createLockClient, LockArgumentError, type LockClient, type LockOptions } from 'nestjs-redis-lock/core';
 import { expectBetween, certain } from '../support/bounds.js';
 import { connected } from '../support/connected.js';
 import { rejection } from '../support/outcomes.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { createLockClient, MemoryLockStore, type LockClient, type LockHandle } from 'nestjs-redis-lock';
+import { createLockClient, MemoryLockStore, type LockClient, type LockHandle } from 'nestjs-redis-lock/core';
 import type { LockStore } from 'nestjs-redis-lock/store';
 import { LockFixture } from '../support/lock-fixture.js';
 import { describeWithRedis } from '../support/redis.js';

@@ -1,6 +1,6 @@
 // Longer than other specs: a lock that is handed off is followed from one process to the next.
 import { describe, expect, test } from '@jest/globals';
-import { currentLock, LockArgumentError, LockLostError, type LockClient } from 'nestjs-redis-lock';
+import { currentLock, LockArgumentError, LockLostError, type LockClient } from 'nestjs-redis-lock/core';
 import { documentedPermissions, makeUser, refusals } from '../support/acl.js';
 import { expectBetween, certain } from '../support/bounds.js';
 import { LockFixture } from '../support/lock-fixture.js';

@@ -1,5 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import { currentLock, LockUnavailableError, MemoryLockStore, type LockClient } from 'nestjs-redis-lock';
+import { currentLock, LockUnavailableError, MemoryLockStore, type LockClient } from 'nestjs-redis-lock/core';
 import type { LockEngine } from '../../libs/redis-lock/src/engine/lock-engine.js';
 import { expectBetween } from '../support/bounds.js';
 import { rejection, timed } from '../support/outcomes.js';

@@ -6,7 +6,7 @@ import {
   type LockClient,
   type LockClientOptions,
   type LockWarning,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/core';
 import { MemoryFixture } from '../support/memory-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { deferred } from '../support/wait-for.js';

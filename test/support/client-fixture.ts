@@ -1,5 +1,5 @@
 import { afterEach, beforeEach } from '@jest/globals';
-import { createLockClient, type LockClient, type LockClientOptions } from 'nestjs-redis-lock';
+import { createLockClient, type LockClient, type LockClientOptions } from 'nestjs-redis-lock/core';
 import { startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
 import { uniquePrefix } from './redis.js';
 

@@ -1,5 +1,5 @@
 import { CronJob } from 'cron';
-import { currentTask, type LockClient } from 'nestjs-redis-lock';
+import { currentTask, type LockClient } from 'nestjs-redis-lock/core';
 
 const DAY = 86_400_000;
 

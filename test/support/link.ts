@@ -1,4 +1,4 @@
-import { LockUnavailableError } from 'nestjs-redis-lock';
+import { LockUnavailableError } from 'nestjs-redis-lock/core';
 import type {
   AcquireCommand,
   AcquireReply,

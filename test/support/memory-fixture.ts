@@ -6,7 +6,7 @@ import {
   type LockClientOptions,
   type LockHandle,
   type LockOptions,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/core';
 import { advanceUntilSettled } from './no-time.js';
 import { ScriptedLink } from './scripted-link.js';
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { type Election, LockArgumentError, LockShutdownError, type ElectionOptions } from 'nestjs-redis-lock';
+import { type Election, LockArgumentError, LockShutdownError, type ElectionOptions } from 'nestjs-redis-lock/core';
 import { recordEvents } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';

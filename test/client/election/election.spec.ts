@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
-import { LockLostError, createLockClient, MemoryLockStore } from 'nestjs-redis-lock';
+import { LockLostError, createLockClient, MemoryLockStore } from 'nestjs-redis-lock/core';
 import { POLL_CAP_MS } from 'nestjs-redis-lock/store';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { expectBetween, certain } from '../../support/bounds.js';

@@ -7,7 +7,7 @@ import {
   LockShutdownError,
   LockTimeoutError,
   type IdempotentOptions,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/core';
 import { expectBetween } from '../../support/bounds.js';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { LockLostError } from 'nestjs-redis-lock';
+import { LockLostError } from 'nestjs-redis-lock/core';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';

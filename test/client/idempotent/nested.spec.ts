@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { LockLostError, LockShutdownError, LockTimeoutError } from 'nestjs-redis-lock';
+import { LockLostError, LockShutdownError, LockTimeoutError } from 'nestjs-redis-lock/core';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';

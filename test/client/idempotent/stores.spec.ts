@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { createLockClient, LockArgumentError, MemoryLockStore } from 'nestjs-redis-lock';
+import { createLockClient, LockArgumentError, MemoryLockStore } from 'nestjs-redis-lock/core';
 import type { LockStore } from 'nestjs-redis-lock/store';
 import { rejection } from '../../support/outcomes.js';
 import { counted } from './counted.js';

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { expect, test } from '@jest/globals';
-import { createLockClient } from 'nestjs-redis-lock';
+import { createLockClient } from 'nestjs-redis-lock/core';
 import { WithoutAdmin } from '../../store/contract/partial-stores.js';
 import { StoreFixture } from '../../store/redis/store-fixture.js';
 import { rejection } from '../../support/outcomes.js';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { expect, test } from '@jest/globals';
-import { LockLostError, LockShutdownError } from 'nestjs-redis-lock';
+import { LockLostError, LockShutdownError } from 'nestjs-redis-lock/core';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents, rejection } from '../../support/outcomes.js';

@@ -5,7 +5,7 @@ import {
   type LockClient,
   type LockHandle,
   type LockOptions,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/core';
 import { rejection } from '../../support/outcomes.js';
 import { deferred } from '../../support/wait-for.js';
 

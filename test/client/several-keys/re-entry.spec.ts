@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { currentLock, LockLostError, LockTimeoutError } from 'nestjs-redis-lock';
+import { currentLock, LockLostError, LockTimeoutError } from 'nestjs-redis-lock/core';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { expectBetween } from '../../support/bounds.js';
 import { LockFixture } from '../../support/lock-fixture.js';

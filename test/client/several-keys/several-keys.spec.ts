@@ -8,7 +8,7 @@ import {
   LockTimeoutError,
   LockUnavailableError,
   type LockKeys,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/core';
 import { expectBetween, certain } from '../../support/bounds.js';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createLockClient, LockBusyError, MemoryLockStore, type LockClient } from 'nestjs-redis-lock';
+import { createLockClient, LockBusyError, MemoryLockStore, type LockClient } from 'nestjs-redis-lock/core';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { RedlockServers } from '../../store/redlock/servers.js';
 import { rejection } from '../../support/outcomes.js';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { LockArgumentError, LockUnavailableError } from 'nestjs-redis-lock';
+import { LockArgumentError, LockUnavailableError } from 'nestjs-redis-lock/core';
 import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';

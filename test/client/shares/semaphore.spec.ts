@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockTimeoutError, type LockHandle, type Semaphore } from 'nestjs-redis-lock';
+import { LockTimeoutError, type LockHandle, type Semaphore } from 'nestjs-redis-lock/core';
 import { expectBetween } from '../../support/bounds.js';
 import type { ClientFixture } from '../../support/client-fixture.js';
 import { LockFixture } from '../../support/lock-fixture.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { currentTask } from 'nestjs-redis-lock';
+import { currentTask } from 'nestjs-redis-lock/core';
 import { deferred } from '../../support/wait-for.js';
 import { CronNodes, MINUTE, TICK } from './cron-nodes.js';
 import { internalsOf } from '../../support/internals.js';

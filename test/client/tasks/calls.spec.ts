@@ -1,6 +1,6 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { CronJob, CronTime } from 'cron';
-import { currentTask } from 'nestjs-redis-lock';
+import { currentTask } from 'nestjs-redis-lock/core';
 import { deferred } from '../../support/wait-for.js';
 import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
 

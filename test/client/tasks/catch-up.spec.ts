@@ -1,6 +1,6 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { CronTime } from 'cron';
-import { MemoryLockStore } from 'nestjs-redis-lock';
+import { MemoryLockStore } from 'nestjs-redis-lock/core';
 import { deferred } from '../../support/wait-for.js';
 import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock';
+import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
 import { advanceUntilSettled } from '../../support/no-time.js';
 import { recordEvents } from '../../support/outcomes.js';
 import { deferred } from '../../support/wait-for.js';

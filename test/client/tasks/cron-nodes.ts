@@ -9,7 +9,7 @@ import {
   type GuardOptions,
   type LockClient,
   type LockClientOptions,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/core';
 import { advanceUntilSettled } from '../../support/no-time.js';
 
 export const [MINUTE, HOUR] = [60_000, 3_600_000];

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { CronJob } from 'cron';
-import { currentTask, type GuardOptions } from 'nestjs-redis-lock';
+import { currentTask, type GuardOptions } from 'nestjs-redis-lock/core';
 import { deferred } from '../../support/wait-for.js';
 import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
 

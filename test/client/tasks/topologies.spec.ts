@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { CronTime } from 'cron';
-import { currentTask, type LockClientOptions } from 'nestjs-redis-lock';
+import { currentTask, type LockClientOptions } from 'nestjs-redis-lock/core';
 import { PROFILES, Service, type Profile } from '../../../scripts/lib/service-profiles.mjs';
 import { startCluster, startSentinelGroup } from '../../../scripts/lib/topologies/index.mjs';
 import { ClientFixture } from '../../support/client-fixture.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockLostError } from 'nestjs-redis-lock';
+import { LockLostError } from 'nestjs-redis-lock/core';
 import { expectBetween, certain } from '../../support/bounds.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { aborted, recordEvents, rejection } from '../../support/outcomes.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { currentLock, LockBusyError, LockLostError, type LockClient, type LockHandle } from 'nestjs-redis-lock';
+import { currentLock, LockBusyError, LockLostError, type LockClient, type LockHandle } from 'nestjs-redis-lock/core';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockLostError, type LockHandle } from 'nestjs-redis-lock';
+import { LockLostError, type LockHandle } from 'nestjs-redis-lock/core';
 import { expectBetween } from '../../support/bounds.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents, rejection, timed } from '../../support/outcomes.js';

@@ -1,5 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import { LockUnavailableError } from 'nestjs-redis-lock';
+import { LockUnavailableError } from 'nestjs-redis-lock/core';
 import { expectBetween } from '../../support/bounds.js';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { LockLostError } from 'nestjs-redis-lock';
+import { LockLostError } from 'nestjs-redis-lock/core';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { aborted, rejection } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';

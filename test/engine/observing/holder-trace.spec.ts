@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockTimeoutError } from 'nestjs-redis-lock';
+import { LockTimeoutError } from 'nestjs-redis-lock/core';
 import { STORE_TRACE_AFTER_MS } from '../../../libs/redis-lock/src/engine/observing/holder-trace.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { RecordedTelemetry } from '../../support/recorded-telemetry.js';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { LockAbortedError, LockUnavailableError, type LockHandle } from 'nestjs-redis-lock';
+import { LockAbortedError, LockUnavailableError, type LockHandle } from 'nestjs-redis-lock/core';
 import { RESERVED_TOKENS } from 'nestjs-redis-lock/store';
 import { setImmediate as turn } from 'node:timers/promises';
 import { withFrozenClock } from '../../support/frozen-clock.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockUnavailableError } from 'nestjs-redis-lock';
+import { LockUnavailableError } from 'nestjs-redis-lock/core';
 import { freePort, startRedis } from '../../../scripts/lib/servers.mjs';
 import { expectBetween } from '../../support/bounds.js';
 import { connected } from '../../support/connected.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockBusyError, LockTimeoutError, type LockOptions } from 'nestjs-redis-lock';
+import { LockBusyError, LockTimeoutError, type LockOptions } from 'nestjs-redis-lock/core';
 import { expectBetween } from '../../support/bounds.js';
 import { rejection, timed } from '../../support/outcomes.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { describe, expect, test } from '@jest/globals';
-import { MemoryLockStore } from 'nestjs-redis-lock';
+import { MemoryLockStore } from 'nestjs-redis-lock/core';
 import { storeContract } from 'nestjs-redis-lock/testing';
 import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
 import { withFakeTimers } from '../../support/no-time.js';

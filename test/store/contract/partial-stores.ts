@@ -1,4 +1,4 @@
-import { MemoryLockStore } from 'nestjs-redis-lock';
+import { MemoryLockStore } from 'nestjs-redis-lock/core';
 import {
   type AcquireCommand,
   type AcquireReply,

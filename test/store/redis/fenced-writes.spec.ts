@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { Cluster, type Redis } from 'ioredis';
-import { fencedDel, FencedError, fencedSet, fenceKey, LockArgumentError } from 'nestjs-redis-lock';
+import { fencedDel, FencedError, fencedSet, fenceKey, LockArgumentError } from 'nestjs-redis-lock/core';
 import { startCluster } from '../../../scripts/lib/topologies/index.mjs';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { Redis, type RedisOptions } from 'ioredis';
-import { LockUnavailableError } from 'nestjs-redis-lock';
+import { LockUnavailableError } from 'nestjs-redis-lock/core';
 import { freePort } from '../../../scripts/lib/servers.mjs';
 import { connected } from '../../support/connected.js';
 import { rejection, timed } from '../../support/outcomes.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockUnavailableError } from 'nestjs-redis-lock';
+import { LockUnavailableError } from 'nestjs-redis-lock/core';
 import { acquireScript } from '../../../libs/redis-lock/src/store/redis/scripts/acquire.js';
 import { inspectScript } from '../../../libs/redis-lock/src/store/redis/scripts/inspect.js';
 import { releaseScript } from '../../../libs/redis-lock/src/store/redis/scripts/release.js';

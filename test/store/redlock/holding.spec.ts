@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { LockArgumentError } from 'nestjs-redis-lock';
+import { LockArgumentError } from 'nestjs-redis-lock/core';
 import { RESERVED_TOKENS } from 'nestjs-redis-lock/store';
 import { aborted } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { Redis } from 'ioredis';
-import { createLockClient, LockArgumentError, type LockClientOptions } from 'nestjs-redis-lock';
+import { createLockClient, LockArgumentError, type LockClientOptions } from 'nestjs-redis-lock/core';
 import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { LockTimeoutError, type LockClient } from 'nestjs-redis-lock';
+import { LockTimeoutError, type LockClient } from 'nestjs-redis-lock/core';
 import { timed } from '../../support/outcomes.js';
 import { inboxOf } from '../../support/queue.js';
 import { describeWithRedisServer } from '../../support/redis.js';

@@ -1,5 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import { LockUnavailableError, MemoryLockStore, type LockOptions } from 'nestjs-redis-lock';
+import { LockUnavailableError, MemoryLockStore, type LockOptions } from 'nestjs-redis-lock/core';
 import type {
   AcquireCommand,
   AcquiredReply,

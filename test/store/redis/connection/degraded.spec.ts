@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
-import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock';
+import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
 import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
 import { REDIS_6_0, Service } from '../../../../scripts/lib/service-profiles.mjs';
 import { Cluster, startClusterNode } from '../../../../scripts/lib/topologies/index.mjs';

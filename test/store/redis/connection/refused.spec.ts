@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { createLockClient, LockArgumentError, type RedisConnectionSource } from 'nestjs-redis-lock';
+import { createLockClient, LockArgumentError, type RedisConnectionSource } from 'nestjs-redis-lock/core';
 
 describe('An invalid connection', () => {
   const nodeRedis = { options: {}, isOpen: false, connect: () => {}, duplicate: () => {}, sendCommand: () => {} };

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { fencedDel, fencedSet, fenceKey, LockUnavailableError } from 'nestjs-redis-lock';
+import { fencedDel, fencedSet, fenceKey, LockUnavailableError } from 'nestjs-redis-lock/core';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { untilQueued } from '../../../support/queue.js';
 import { rejection } from '../../../support/outcomes.js';

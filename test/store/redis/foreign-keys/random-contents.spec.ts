@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { LockError, type LockClient } from 'nestjs-redis-lock';
+import { LockError, type LockClient } from 'nestjs-redis-lock/core';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { SEED } from '../../../support/seed.js';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Redis } from 'ioredis';
-import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock';
+import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { type LockFixture } from '../../../support/lock-fixture.js';
 import { rejection, timed } from '../../../support/outcomes.js';

@@ -1,6 +1,6 @@
 import { expect, jest, test } from '@jest/globals';
 import { Cluster } from 'ioredis';
-import { LockUnavailableError } from 'nestjs-redis-lock';
+import { LockUnavailableError } from 'nestjs-redis-lock/core';
 import { storeContract, type StoreUnderTest } from 'nestjs-redis-lock/testing';
 import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/connection/cluster-connection.js';
 import { Subscription } from '../../../../libs/redis-lock/src/store/redis/connection/subscription.js';

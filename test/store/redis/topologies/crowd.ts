@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { isLockError, type LockClient, type LockError } from 'nestjs-redis-lock';
+import { isLockError, type LockClient, type LockError } from 'nestjs-redis-lock/core';
 import { waitFor } from '../../../support/wait-for.js';
 
 /** What one caller had a lock for. */

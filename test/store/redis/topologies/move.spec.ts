@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from '@jest/globals';
 import { CronJob } from 'cron';
-import { currentTask, type LockClient, type LockClientOptions } from 'nestjs-redis-lock';
+import { currentTask, type LockClient, type LockClientOptions } from 'nestjs-redis-lock/core';
 import { LiveFeed } from '../../../../libs/redis-lock/src/dashboard/feed/live-feed.js';
 import type { Frame } from '../../../../libs/redis-lock/src/dashboard/frames.js';
 import { Reporter } from '../../../../libs/redis-lock/src/dashboard/reporting/reporter.js';

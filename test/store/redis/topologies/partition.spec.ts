@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
-import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock';
+import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
 import { Network } from '../../../../scripts/lib/network.mjs';
 import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
 import { ClientFixture } from '../../../support/client-fixture.js';

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
 import { Redis } from 'ioredis';
-import { LockArgumentError, LockUnavailableError, type LockClientOptions } from 'nestjs-redis-lock';
+import { LockArgumentError, LockUnavailableError, type LockClientOptions } from 'nestjs-redis-lock/core';
 import { RedisConnection } from '../../../../libs/redis-lock/src/store/redis/connection/redis-connection.js';
 import { Network } from '../../../../scripts/lib/network.mjs';
 import { startRedis, type RedisServer } from '../../../../scripts/lib/servers.mjs';

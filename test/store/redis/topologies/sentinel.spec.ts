@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Redis } from 'ioredis';
-import { LockLostError, type LockClientOptions, type LockEvents } from 'nestjs-redis-lock';
+import { LockLostError, type LockClientOptions, type LockEvents } from 'nestjs-redis-lock/core';
 import { once } from 'node:events';
 import { storeContract } from 'nestjs-redis-lock/testing';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';

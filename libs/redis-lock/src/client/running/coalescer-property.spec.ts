@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, jest, test } from '@jest/globals';
 import fc from 'fast-check';
-import { isLockError, type LockClient } from 'nestjs-redis-lock';
+import { isLockError, type LockClient } from 'nestjs-redis-lock/core';
 import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
 import { advanceUntilSettled } from '../../../../../test/support/no-time.js';
 import { recordEvents } from '../../../../../test/support/outcomes.js';

@@ -9,7 +9,7 @@ import {
   type LockClient,
   type LockHandle,
   type RunOptions,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/core';
 import { collectGarbage } from '../../../../../test/support/collect-garbage.js';
 import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
 import { advanceUntilSettled } from '../../../../../test/support/no-time.js';

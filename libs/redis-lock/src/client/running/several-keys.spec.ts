@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockBusyError, LockTimeoutError } from 'nestjs-redis-lock';
+import { LockBusyError, LockTimeoutError } from 'nestjs-redis-lock/core';
 import { sleep } from '../../../../../test/support/link.js';
 import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
 import { advanceUntilSettled } from '../../../../../test/support/no-time.js';

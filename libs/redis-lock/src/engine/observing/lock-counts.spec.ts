@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { lockKey } from 'nestjs-redis-lock';
+import { lockKey } from 'nestjs-redis-lock/core';
 import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
 import { HotKeys } from './hot-keys.js';
 import { LockCounts } from './lock-counts.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockBusyError } from 'nestjs-redis-lock';
+import { LockBusyError } from 'nestjs-redis-lock/core';
 import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
 import { rejection } from '../../../../../test/support/outcomes.js';
 import { RecordedTelemetry } from '../../../../../test/support/recorded-telemetry.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockUnavailableError } from 'nestjs-redis-lock';
+import { LockUnavailableError } from 'nestjs-redis-lock/core';
 import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
 import { sleep } from '../../../../../test/support/link.js';
 
