@@ -20,7 +20,8 @@ const TEXT = /^lock:1:([1-9]\d{0,15}):(\d{1,2}):(.+)$/s;
 
 const TOO_LATE = [
   'it had ended before "join" was called',
-  'Join while the lock is held, or raise "keep" in "serialize".',
+  'Join while the lock is held, or raise "keep" in "serialize". If the join was in time, Redis has lost the ' +
+    'key, or someone has removed it.',
 ] as const;
 
 /** Serializes a lock for another process to join. */
