@@ -13,11 +13,11 @@ const BUILD_TIMEOUT_MS = 15 * 60_000;
 const SELECTED = process.env.TEST_RELEASES === 'last' ? RELEASES.slice(-1) : RELEASES;
 
 /** A `describe` for each selected release, which is built before its tests run. */
-export function describeReleases(tests: (release: Checkout) => void, commits = RELEASES): void {
-  const available = SELECTED.filter(
+export function describeReleases(tests: (release: Checkout) => void, commits = SELECTED): void {
+  const available = commits.filter(
     (commit) => spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status === 0,
   );
-  for (const commit of commits.filter((each) => SELECTED.includes(each))) {
+  for (const commit of commits) {
     const release = new Checkout(commit.slice(0, 7), join(CACHE, commit));
     if (process.env.CI && !available.includes(commit)) {
       throw new Error(`CI must test release ${release.name}, which isn't in this clone: run git fetch --unshallow`);
