@@ -35,7 +35,7 @@ export function isSince(release: Checkout, first: string): boolean {
   return indexOf(release.name) >= indexOf(first);
 }
 
-/** The first worker builds all releases side by side, and the others wait for it. */
+/** The first worker builds its releases side by side, and the others wait for it. */
 async function build(commits: readonly string[]): Promise<void> {
   const janitor = new Janitor();
   try {
