@@ -2,7 +2,7 @@
 // so nothing in today's tree can change the result.
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, realpath, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Janitor } from '../../../scripts/lib/janitor.mjs';
 import { npm, run } from '../../../scripts/lib/run.mjs';
@@ -33,7 +33,12 @@ async function build(commit, folder) {
 const [cache, ...commits] = process.argv.slice(2);
 if (!cache) throw new Error('Usage: node build.mjs <folder> <commit>…');
 await mkdir(cache, { recursive: true });
+// One build per core. All at once would starve the specs that run meanwhile, until they time out.
+const queue = commits.values();
+const buildQueued = async () => {
+  for (const commit of queue) await build(commit, join(cache, commit));
+};
 await oneAtATime(
-  async () => void (await Promise.all(commits.map((commit) => build(commit, join(cache, commit))))),
+  async () => void (await Promise.all(Array.from({ length: availableParallelism() }, buildQueued))),
   join(cache, 'build.pid'),
 );

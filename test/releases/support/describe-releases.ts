@@ -9,7 +9,7 @@ import { RELEASES } from '../releases.js';
 import { Checkout } from './checkout.js';
 
 const CACHE = join(root, 'node_modules/.cache/releases');
-const BUILD_TIMEOUT_MS = 15 * 60_000;
+const BUILD_TIMEOUT_MS = 30 * 60_000;
 const SELECTED = process.env.TEST_RELEASES === 'last' ? RELEASES.slice(-1) : RELEASES;
 
 /** A `describe` for each selected release, which is built before its tests run. */
@@ -35,7 +35,7 @@ export function isSince(release: Checkout, first: string): boolean {
   return indexOf(release.name) >= indexOf(first);
 }
 
-/** The first worker builds its releases side by side, and the others wait for it. */
+/** The first worker builds the releases, and the others wait for it. */
 async function build(commits: readonly string[]): Promise<void> {
   const janitor = new Janitor();
   try {
