@@ -36,9 +36,9 @@ await mkdir(cache, { recursive: true });
 // One build per core. All at once would starve the specs that run meanwhile, until they time out.
 const queue = commits.values();
 const buildQueued = async () => {
-  for (const commit of queue) await build(commit, join(cache, commit));
+  for (const commit of queue) {
+    const folder = join(cache, commit);
+    await oneAtATime(() => build(commit, folder), `${folder}.pid`);
+  }
 };
-await oneAtATime(
-  async () => void (await Promise.all(Array.from({ length: availableParallelism() }, buildQueued))),
-  join(cache, 'build.pid'),
-);
+await Promise.all(Array.from({ length: availableParallelism() }, buildQueued));

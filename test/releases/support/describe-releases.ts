@@ -35,7 +35,7 @@ export function isSince(release: Checkout, first: string): boolean {
   return indexOf(release.name) >= indexOf(first);
 }
 
-/** The first worker builds the releases, and the others wait for it. */
+/** Each release is built by the first worker that needs it, and the others wait. */
 async function build(commits: readonly string[]): Promise<void> {
   const janitor = new Janitor();
   try {
