@@ -7,4 +7,5 @@ export const RELEASES: readonly string[] = [
   'c7e9f4f937de58137dd9a6a8cad42139f99c4fa3',
   '01d251076a5eb5422b5ee1c10739954b0d1b47fc',
   '767d4c2ca46a789264453b36e8568217d7c6f284',
+  '11c6efafa904a4e2bc71be4f399049fd0d8f9c61',
 ];
