@@ -14,6 +14,9 @@ import {
   shareReleaseScript,
 } from '../../../libs/redis-lock/src/store/redis/scripts/shares/release.js';
 import { shareRenewScript } from '../../../libs/redis-lock/src/store/redis/scripts/shares/renew.js';
+import { releaseScript as redlockRelease } from '../../../libs/redis-lock/src/store/redlock/scripts/release.js';
+import { renewScript as redlockRenew } from '../../../libs/redis-lock/src/store/redlock/scripts/renew.js';
+import { tokenScript } from '../../../libs/redis-lock/src/store/redlock/scripts/token.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
 
@@ -53,6 +56,12 @@ const SHARE_CALLS: Record<string, Call> = {
   release: [shareReleaseScript, 'a#1', TOKEN, 2, 0],
   inspect: [inspectScript],
   describe: [describeScript],
+};
+
+const REDLOCK_CALLS: Record<string, Call> = {
+  renew: [redlockRenew, OWNER, LONGER],
+  token: [tokenScript, 'a#1', Number(TOKEN) + 1],
+  'release with a cooldown': [redlockRelease, 'a#1', TOKEN, LONGER],
 };
 
 /** The lock has 1 ms left, and expires before the nth command, unless the script has replaced its expiry by then. */
@@ -111,6 +120,10 @@ describeWithRedisServer('A script whose lock expires between two of its commands
     test.each(Object.entries(CALLS))('%s', async (_name, call) => {
       expect(await findFaults(call, async (ends) => fixture.redis.hset(key('lock'), fields(ends)))).toEqual([]);
     });
+  });
+
+  test.each(Object.entries(REDLOCK_CALLS))('a lock on a Redlock server: %s', async (_, call) => {
+    expect(await findFaults(call, async (ends) => fixture.redis.hset(key('lock'), OWNER, ends))).toEqual([]);
   });
 
   test.each(Object.entries(SHARE_CALLS))('a lock with shares: %s', async (_, call) => {

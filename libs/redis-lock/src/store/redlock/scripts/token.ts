@@ -15,15 +15,20 @@ export const tokenScript = defineScript<readonly [member: string, token: number]
   lua`${SPLIT}
 local field = redis.call('HKEYS', KEYS[lock])[1]
 local owner, token = split(field or '')
-if owner ~= ARGV[1] then return -1 end
-local expiry = string.gsub(redis.call('HGET', KEYS[lock], field), '^%${NOT_ACCEPTED}', '')
+local hold = owner == ARGV[1] and redis.call('HGET', KEYS[lock], field)
+if not hold then return -1 end
+local expiry = string.gsub(hold, '^%${NOT_ACCEPTED}', '')
 redis.call('HSET', KEYS[lock], owner .. '${BEFORE_TOKEN}' .. ARGV[2], expiry)
 if token ~= ARGV[2] then redis.call('HDEL', KEYS[lock], field) end
 local reserved = ARGV[2] + ${RESERVED_TOKENS}
 local highest = tonumber(redis.call('GET', KEYS[fence]) or 0)
 if not highest then error('${FOREIGN} KEYS[fence]') end
 if highest < reserved then redis.call('SET', KEYS[fence], string.format('%.0f', reserved)) end
-return redis.call('PTTL', KEYS[lock])
+local left = redis.call('PTTL', KEYS[lock])
+if left >= 0 then return left end
+-- On Kvrocks, the lock can expire just before the HSET, which then creates a key without an expiry.
+redis.call('DEL', KEYS[lock])
+return -1
 `,
   (remainingMs) => remainingMs,
   -1,
