@@ -7,17 +7,23 @@ import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
 
 const RESULT = 'x'.repeat(2_000);
 const MARK = '!tooLarge';
+const READ = 'read';
 const permanent = new LockUnavailableError('pay', 'no', { retryable: false });
 const temporary = new LockUnavailableError('pay', 'not now');
 
-/** How a store fails a write, given its text and the ms since the work ended. Only `down` also fails renewals. */
+/**
+ * How a store fails a write, given its text and the ms since the work ended. Reading a result has the text `READ`.
+ * Only `down` also fails renewals. A throttling store happens to let the mark through.
+ */
 type Fault = (text: string, ms: number) => Error | false;
 const FAULTS = {
   'down for 15 s': (_, ms) => ms < 15_000 && temporary,
   down: () => temporary,
   'refuses for 8 s': (_, ms) => ms < 8_000 && permanent,
   refuses: () => permanent,
-  'refuses its size': (text) => text !== MARK && permanent,
+  'refuses its size': (text) => text !== MARK && text !== READ && permanent,
+  'throttles 8 s': (text, ms) => text !== MARK && ms < 8_000 && permanent,
+  throttles: (text) => text !== MARK && permanent,
 } satisfies Record<string, Fault>;
 
 /** The shutdown begins as the work ends, and the app waits for the call. With `close`, it doesn't. `maxHold` is 20 s. */
@@ -33,6 +39,8 @@ result     | down             | 30 throws again   | 0 returns again | 30 throws 
 result     | refuses for 8 s  | 8 returns stored  | 0 returns again | 8 returns stored  | 8 returns stored  | 8 returns stored
 result     | refuses          | waits             | 0 returns again | 30 throws again   | 10 throws again   | 20 throws again
 result     | refuses its size | 3 returns marked  | 0 returns again | 3 returns marked  | 3 returns marked  | 3 returns marked
+result     | throttles 8 s    | 8 returns stored  | 0 returns again | 3 returns marked  | 3 returns marked  | 8 returns stored
+result     | throttles        | 15 returns marked | 0 returns again | 3 returns marked  | 3 returns marked  | 10 returns marked
 plain task | down for 15 s    | 15 returns stored | 0 returns again | 10 returns again  | 10 returns again  | 15 returns stored
 plain task | down             | 30 returns again  | 0 returns again | 10 returns again  | 10 returns again  | 20 returns again
 plain task | refuses for 8 s  | 8 returns stored  | 0 returns again | 8 returns stored  | 8 returns stored  | 8 returns stored
@@ -62,8 +70,13 @@ describe('The record of finished work', () => {
     const store = new MemoryLockStore();
     fixture.closeLater(async () => store.close());
     const [keep, renew] = [store.answers.keep.bind(store.answers), store.renew.bind(store)];
+    const read = store.answers.read.bind(store.answers);
     const work = (): string => {
       const began = fixture.now;
+      jest.spyOn(store.answers, 'read').mockImplementation(async (key) => {
+        const error = fault(READ, fixture.now - began);
+        return error && key === 'pay' ? Promise.reject(error) : read(key);
+      });
       jest.spyOn(store.answers, 'keep').mockImplementation(async (command) => {
         const error = fault(command.answer, fixture.now - began);
         return error ? Promise.reject(error) : keep(command);
@@ -77,11 +90,11 @@ describe('The record of finished work', () => {
         );
       return RESULT;
     };
-    return { store, work };
+    return { store, work, read };
   }
 
   test.each(CELLS)('%s; store: %s; meanwhile %s: %s', async (written, fault, meanwhile, cell) => {
-    const { store, work: lastStep } = failing(FAULTS[fault]);
+    const { store, work: lastStep, read } = failing(FAULTS[fault]);
     const locks = fixture.client({
       store,
       shutdown: { drain: '10s' },
@@ -104,7 +117,7 @@ describe('The record of finished work', () => {
     );
     let outcome = 'waits';
     void settled.then(async (how) => {
-      const text = await store.answers.read(key);
+      const text = await read(key);
       outcome = `${Math.floor(fixture.now / 1_000 + 0.35)} ${how} ${text === before ? 'again' : text === MARK ? 'marked' : 'stored'}`;
     });
     await fixture.sleep(70_000);
@@ -141,6 +154,15 @@ describe('The record of finished work', () => {
       expect([repeat, ...fixture.warnings].join()).not.toMatch(/raise/i);
     },
   );
+
+  test('is marked only once, and returns within a fixed lease, if the store keeps throttling', async () => {
+    const fault = jest.fn(FAULTS.throttles);
+    const { store, work } = failing(fault);
+    expect(await fixture.client({ store, ttl: '6s', renew: false }).idempotent('pay', work)).toBe(RESULT);
+    expectBetween(fixture.now, 2_900, 3_300);
+    expect(fault.mock.calls.filter(([text]) => text === MARK)).toHaveLength(1);
+    expect(logged('RESULT_TOO_LARGE')).toHaveLength(1);
+  });
 
   test('replaces its "too large" mark with the result if the store recovered just before the mark was written', async () => {
     let hasEnded = false;
