@@ -70,6 +70,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
       isShuttingDown: () => this.engine.isShuttingDown,
       lockSettings: { ...call.settings, internal: true },
       refuse: (error, waitedMs) => this.engine.reportRefusal({ key: name, settings: call.settings }, error, waitedMs),
+      logFailure: (error) => this.engine.failures.logIfRepeated(error),
       acquire: async (lockSettings) => this.engine.acquire(name, lockSettings),
       complete: async (lock, body) => this.complete(lock, body, call.settings.onLost),
       work,

@@ -26,6 +26,8 @@ interface IdempotentCall<T> {
   readonly acquire: (settings: LockSettings) => Promise<ScopeHandle>;
   /** Reports that the call ends without its lock, and returns the error. */
   readonly refuse: (error: LockError, waitedMs: number) => LockError;
+  /** Logs a failure after the lock was acquired, which is no refusal. */
+  readonly logFailure: (error: unknown) => void;
   /** Runs the work under the lock, then releases it. */
   readonly complete: (lock: LockHandle, work: Work<T>) => Promise<T>;
   readonly work: Work<T>;
@@ -36,7 +38,7 @@ export async function runIdempotent<T>(
   results: StoredResults,
   key: LockKey,
   settings: ResultSettings,
-  { isClosing, isShuttingDown, lockSettings, acquire, refuse, complete, work }: IdempotentCall<T>,
+  { isClosing, isShuttingDown, lockSettings, acquire, refuse, logFailure, complete, work }: IdempotentCall<T>,
 ): Promise<T> {
   // This call is part of an outer call with the same key, as with `super.pay(…)`. Only the outer result is stored.
   if (results.isInside(key)) return complete(await acquire(lockSettings), work);
@@ -50,9 +52,12 @@ export async function runIdempotent<T>(
     try {
       storedMeanwhile = await results.find(key);
     } catch (error) {
-      // Reading on under this lock would use up a fixed lease, so the rest of the wait goes to a new one.
+      // Retrying the read under this lock would use up a fixed lease, so each retry takes a new lock.
       await lock.releaseUnused();
-      if (!isRetryable(error) || remainingMs() < HEALTHY_MS || isShuttingDown()) throw error;
+      if (!isRetryable(error) || remainingMs() < HEALTHY_MS || isShuttingDown()) {
+        logFailure(error);
+        throw error;
+      }
       const delayMs = Math.min(backoffDelay(retries, BACKOFF), remainingMs() - HEALTHY_MS);
       await new Promise((resolve) => time.setTimeout(resolve, delayMs));
       continue;
@@ -82,6 +87,6 @@ async function lookFirst(
   } finally {
     unwatch?.();
   }
-  // The look must not use up the time that a free lock needs.
+  // This read must not use up the time that a free lock needs.
   return { ...settings, waitMs: Math.max(waitMs - elapsedSince(started), Math.min(waitMs, HEALTHY_MS)) };
 }
