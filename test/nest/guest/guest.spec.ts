@@ -47,6 +47,7 @@ describeWithRedis('An app that takes no lock', () => {
         expect(expected.answers).toMatchObject({
           'results/plain?kind=filtered': { status: 402 },
           'others/events': { body: expect.stringContaining('data: a') },
+          'others/emits': { body: 'sent' },
           'notes/byHand': { body: '[{"text":"by hand"},{"text":"outer"}]' },
           '{ observed }': { body: '{"data":{"observed":"last"}}' },
           'jobs/run': { body: '["hourly"]' },

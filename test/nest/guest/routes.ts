@@ -27,7 +27,23 @@ import {
 } from '@nestjs/common';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { catchError, EMPTY, map, NEVER, Observable, of, pipe, retry, takeLast, throwError, timeout } from 'rxjs';
+import {
+  catchError,
+  connectable,
+  defer,
+  mergeMap,
+  EMPTY,
+  map,
+  NEVER,
+  Observable,
+  of,
+  pipe,
+  retry,
+  Subject,
+  takeLast,
+  throwError,
+  timeout,
+} from 'rxjs';
 
 /** What the responses of Express and Fastify have in common. */
 interface Reply {
@@ -52,6 +68,14 @@ const fail = (error: unknown): never => {
 /** Applies an operator to the handler's Observable. */
 const Piped = (operator: (source: Observable<unknown>) => Observable<unknown>): MethodDecorator =>
   UseInterceptors({ intercept: (_, next) => operator(next.handle()) } satisfies NestInterceptor);
+
+/** Like the result of `ClientProxy.emit`: it starts at once, and a subscriber that comes a few microtasks late misses it. */
+function emitted(): Observable<string> {
+  const source = defer(async () => Promise.resolve()).pipe(mergeMap(async () => Promise.resolve('sent')));
+  const hot = connectable(source, { connector: () => new Subject(), resetOnDisconnect: false });
+  hot.connect();
+  return hot;
+}
 
 /** What a handler can return or throw. Each is served by every route of {@link Results}. */
 export const RESULTS: Record<string, () => unknown> = {
@@ -154,6 +178,16 @@ export class Others {
   next(@Next() next?: () => void): void {
     if (typeof next !== 'function') throw new BadRequestException('Fastify has no next()');
     next();
+  }
+
+  @Get('emits')
+  emits(): Observable<string> {
+    return emitted();
+  }
+
+  @Get('emitsLater')
+  async emitsLater(): Promise<Observable<string>> {
+    return emitted();
   }
 
   @Get('guarded')
