@@ -10,10 +10,11 @@ import { UseInterceptors, type INestApplication } from '@nestjs/common';
 import * as express from '@nestjs/platform-express';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import * as fastify from '@nestjs/platform-fastify/multipart';
+import { retry } from 'rxjs';
 import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture, PLATFORMS, type ModuleSetup } from '../support/nest-fixture.js';
 import type { TestResponse, TestServer } from '../support/test-server.js';
-import { oneRoute } from './one-route.js';
+import { oneRoute, piped } from './one-route.js';
 
 type Body = string | FormData | URLSearchParams | Blob;
 
@@ -118,6 +119,23 @@ describeWithRedis('@IdempotentHandler, when it identifies a request', () => {
       expect(await post(',')).toMatchObject({ error: 'IDEMPOTENCY_KEY_MISSING' });
       for (const key of ['"c,d"', ['"c,d"', '"c,d"']]) expect(await post(key)).toEqual({ run: 2 });
     });
+  });
+
+  test.each(['application/json', 'text/csv'])('compares the %s that the client sent, after a retry', async (type) => {
+    const route = oneRoute(
+      async (_, request) => {
+        if (route.runs > 1) return 'done';
+        if (request['body']) Object.assign(request['body'], { userId: 7 });
+        else await text(request as unknown as Readable);
+        throw new Error('deadlock');
+      },
+      [piped(retry(1))],
+    );
+    await expectCompared(
+      await fixture.server({ controllers: [route] }),
+      (item) => new Blob([`{"item":${item}}`], { type }),
+    );
+    expect(route.runs).toBe(2);
   });
 
   test.each([false, true, 'keyValues'] as const)(
