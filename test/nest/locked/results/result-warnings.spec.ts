@@ -1,0 +1,88 @@
+import { describe, expect, jest, test } from '@jest/globals';
+import { applyDecorators, Sse } from '@nestjs/common';
+import { Idempotent, Locked } from 'nestjs-redis-lock';
+import { defer, lastValueFrom, of, Subject, take } from 'rxjs';
+import { describeWithRedis } from '../../../support/redis.js';
+import { locksOf, NestFixture } from '../../support/nest-fixture.js';
+
+describeWithRedis("With warnings: 'throw'", () => {
+  const fixture = NestFixture.use();
+  const logged = () => fixture.logs.of('warn');
+
+  /** @param decorators from top to bottom. */
+  async function start(work: (id: number) => unknown, ...decorators: unknown[]) {
+    class Wallet {
+      @applyDecorators(...(decorators.toReversed() as MethodDecorator[]))
+      async pay(id: number): Promise<unknown> {
+        return work(id);
+      }
+    }
+    const app = await fixture.module({ providers: [Wallet], lock: { warnings: 'throw' } });
+    return { wallet: app.get(Wallet), locks: locksOf(app) };
+  }
+
+  describe('an async @Locked method that resolves to an Observable', () => {
+    test.each([{}, { coalesce: 'next' } as const])('is logged once, and releases its lock: %j', async (options) => {
+      const stream = defer(async () => fixture.isLocked('wallet'));
+      const { wallet } = await start(() => stream, Locked('wallet', options));
+      for (const id of [1, 2]) expect(await wallet.pay(id)).toBe(stream);
+      expect(await lastValueFrom(stream)).toBe(false);
+      expect(logged()).toEqual([expect.stringMatching(/^\[OBSERVABLE_NOT_LOCKED\] Wallet\.pay .*lastValueFrom/)]);
+    });
+
+    const getPrototypeOf = () => {
+      throw new Error('outside a request');
+    };
+    test.each([
+      ['a Subject', () => new Subject(), [Locked('wallet')]],
+      ['a pipe from a Subject', () => new Subject().pipe(take(1)), [Locked('wallet')]],
+      ['a strict proxy', () => new Proxy({}, { getPrototypeOf }), [Locked('wallet')]],
+      ["returns: 'promise'", () => of(1), [Locked('wallet', { returns: 'promise' })]],
+      ['@Sse', () => of(1), [Sse(), Locked('wallet')]],
+    ])('is not logged with %s', async (_, create, decorators) => {
+      const result = create();
+      const { wallet } = await start(() => result, ...decorators);
+      expect([(await wallet.pay(1)) === result, logged()]).toEqual([true, []]);
+    });
+
+    test('is not logged if its caller holds the lock', async () => {
+      const { wallet, locks } = await start(() => of(1), Locked('wallet'));
+      await locks.run('wallet', async () => wallet.pay(1));
+      expect(logged()).toEqual([]);
+    });
+  });
+
+  describe('an @Idempotent call whose @Locked is busy', () => {
+    const once = Idempotent('payment:<0>');
+    const skipping = Locked('wallet', { wait: 0, onBusy: 'skip' });
+
+    test.each([
+      [undefined, skipping],
+      ['later', Locked('wallet', { wait: 0, onBusy: () => 'later' })],
+    ])('stores the result of onBusy, %s, and is logged once', async (result, locked) => {
+      const work = jest.fn();
+      const { wallet } = await start(work, once, locked);
+      const elsewhere = await fixture.lockElsewhere('wallet');
+      for (const id of [1, 2]) await wallet.pay(id);
+      await elsewhere.release();
+      expect(await wallet.pay(1)).toBe(result);
+      expect(work).not.toHaveBeenCalled();
+      expect(logged()).toEqual([expect.stringContaining('[BUSY_RESULT_STORED] Wallet.pay found its lock busy')]);
+    });
+
+    test('stores and logs nothing if @Locked is on top', async () => {
+      const { wallet } = await start(() => 'paid', skipping, once);
+      const elsewhere = await fixture.lockElsewhere('wallet');
+      expect(await wallet.pay(1)).toBeUndefined();
+      await elsewhere.release();
+      expect([await wallet.pay(1), logged()]).toEqual(['paid', []]);
+    });
+
+    test('is not logged if a retry gets the lock', async () => {
+      const elsewhere = await fixture.lockElsewhere('wallet');
+      const onBusy = async (): Promise<unknown> => elsewhere.release().then(async () => wallet.pay(1));
+      const { wallet } = await start(() => 'paid', once, Locked('wallet', { wait: 0, onBusy }));
+      expect([await wallet.pay(1), logged()]).toEqual(['paid', []]);
+    });
+  });
+});
