@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { applyDecorators, type Provider, type Type } from '@nestjs/common';
-import { Cron, Interval, ScheduleModule, Timeout } from '@nestjs/schedule';
+import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nestjs/schedule';
 import { CronLocked, Idempotent, LockDefaults, Locked } from 'nestjs-redis-lock';
 import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture, type ModuleSetup } from '../support/nest-fixture.js';
@@ -49,6 +49,14 @@ describeWithRedis("At startup, with warnings: 'throw'", () => {
       ['when', [nightly, Locked('report', { when: () => true })]],
     ])('is not logged with %s', async (_, decorators) => {
       expect(await logOf([reports(...decorators)])).toEqual([]);
+    });
+
+    test('lets the app start with a loose mock of the registry', async () => {
+      const Reports = reports(Cron('0 2 * * *', { name: 'nightly' }), Locked('report'));
+      await fixture.module({
+        providers: [Reports, { provide: SchedulerRegistry, useValue: { getCronJobs: () => [] } }],
+      });
+      expect(fixture.logs.of('warn')).toEqual([]);
     });
 
     test('is not logged if cron jobs are off, or its module or class sets minHold', async () => {
