@@ -138,6 +138,21 @@ describeWithRedis('@IdempotentHandler, when it identifies a request', () => {
     expect(route.runs).toBe(2);
   });
 
+  test('compares an upload that a failed attempt has left half read', async () => {
+    const route = oneRoute(
+      async (_, request) => {
+        if (route.runs > 1) return 'done';
+        const body = request as unknown as Readable;
+        await new Promise((resolve) => body.on('data', resolve));
+        body.pause();
+        throw new Error('disk full');
+      },
+      [piped(retry(1))],
+    );
+    const server = await fixture.server({ controllers: [route] });
+    expect(await expectCompared(server, (last) => new Blob(['x'.repeat(500_000), last]))).toBe('done');
+  });
+
   test.each([false, true, 'keyValues'] as const)(
     'compares uploads with attachFieldsToBody: %s',
     async (attachFieldsToBody) => {
