@@ -10,7 +10,7 @@ const FIRST = ['README.md'];
 const NEXT = ['docs/getting-started.md', 'docs/testing.md'];
 
 /**
- * Follows the docs in an app fresh from `nest new`. Then builds, lints and tests the app, and tries to pay the same
+ * Follows the docs in an app fresh from `nest new`. Then builds, lints and tests the app, and tries to sync the same
  * order on two nodes.
  *
  * @param {import('./rows.mjs').NewcomerRow} row
@@ -30,13 +30,13 @@ export async function tryAsNewcomer(row, shop, sources) {
     shop.write(path, addLine(text, { code: inStyleOf(row, code), where }));
   }
   await shop.run('npm', ['run', 'build']);
-  await withTwoNodes(shop, payOnce);
+  await withTwoNodes(shop, syncOnBoth);
 
   for (const [path, code] of (await appOf(NEXT)).files) shop.write(path, inStyleOf(row, code));
   await closeAppInTest(shop);
   for (const script of ['build', 'lint', 'test', 'test:e2e']) await shop.run('npm', ['run', script]);
   await withTwoNodes(shop, async (nodes) => {
-    await payOnce(nodes);
+    await syncOnBoth(nodes);
     await Promise.race(nodes.map((node) => node.printed(/I write the report/)));
   });
 }
@@ -69,8 +69,9 @@ async function appOf(pages) {
 }
 
 /** @param {import('./running-app.mjs').RunningApp[]} nodes */
-async function payOnce(nodes) {
-  const paid = await Promise.all(nodes.map((node) => node.ask('orders/7/pay', 'POST')));
-  const statuses = paid.map(({ status }) => status).sort((one, other) => one - other);
-  if (String(statuses) !== '201,429') throw new Error(`One order was paid twice at once: ${JSON.stringify(paid)}`);
+async function syncOnBoth(nodes) {
+  const responses = await Promise.all(nodes.map((node) => node.ask('orders/7/sync', 'POST')));
+  const statuses = responses.map(({ status }) => status).sort((one, other) => one - other);
+  if (String(statuses) !== '201,429')
+    throw new Error(`One order was synced twice at once: ${JSON.stringify(responses)}`);
 }

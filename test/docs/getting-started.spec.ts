@@ -27,7 +27,7 @@ describeWithRedisServer('the app that a newcomer builds', () => {
     for (const dispose of disposers.splice(0).reverse()) await dispose();
   });
 
-  /** The app that `nest new` has made, with the README's lines and the file of a page. */
+  /** Builds a `nest new` app with the README's three lines and the page's file. Returns its entry point. */
   async function build(page: string): Promise<string> {
     const folder = await temporaryFolder();
     disposers.push(async () => folder[Symbol.asyncDispose]());
@@ -39,7 +39,7 @@ describeWithRedisServer('the app that a newcomer builds', () => {
     return join(folder.root, 'shop/src/main.js');
   }
 
-  /** A node of the app that listens. */
+  /** Starts a node of the app, and waits until it listens. */
   async function start(main: string) {
     const port = await freePort();
     const node = spawn(process.execPath, [main], {
@@ -51,7 +51,7 @@ describeWithRedisServer('the app that a newcomer builds', () => {
     let log = '';
     node.stdout.on('data', (chunk: Buffer) => (log += chunk.toString()));
     await waitFor(() => log.includes('successfully started'), { timeoutMs: 60_000 });
-    // Nest says so before it listens.
+    // Nest logs that line before it listens.
     await waitFor(
       async () =>
         fetch(`http://127.0.0.1:${port}`).then(
@@ -62,21 +62,21 @@ describeWithRedisServer('the app that a newcomer builds', () => {
     );
     return {
       log: () => log,
-      pay: async (order: number) => fetch(`http://127.0.0.1:${port}/orders/${order}/pay`, { method: 'POST' }),
+      sync: async (order: number) => fetch(`http://127.0.0.1:${port}/orders/${order}/sync`, { method: 'POST' }),
       stop: async () => (node.kill('SIGTERM'), exited),
     };
   }
 
-  test('from README.md runs on two nodes, and never pays one order concurrently', async () => {
+  test('from README.md runs on two nodes, and never syncs one order concurrently', async () => {
     const main = await build('README.md');
     const [one, other] = await Promise.all([start(main), start(main)]);
-    const first = one.pay(7);
+    const first = one.sync(7);
     await waitFor(async () => (await redis.exists('lock:{order:7}')) === 1);
-    expect((await other.pay(7)).status).toBe(429);
-    const paid = await first;
-    expect([paid.status, await paid.text()]).toEqual([
+    expect((await other.sync(7)).status).toBe(429);
+    const synced = await first;
+    expect([synced.status, await synced.text()]).toEqual([
       201,
-      expect.stringMatching(/^Order 7 was paid by process \d+\n$/),
+      expect.stringMatching(/^Order 7 was synced by process \d+\n$/),
     ]);
     await Promise.all([one.stop(), other.stop()]);
   });
@@ -87,21 +87,21 @@ describeWithRedisServer('the app that a newcomer builds', () => {
     expect(next?.files.map(([path]) => path)).toEqual(first?.files.map(([path]) => path));
   });
 
-  test('from docs/getting-started.md runs on two nodes, never pays one order concurrently, and writes the report on one node', async () => {
+  test('from docs/getting-started.md runs on two nodes, never syncs one order concurrently, and writes the report on one node', async () => {
     const main = await build('docs/getting-started.md');
     const [one, other] = await Promise.all([start(main), start(main)]);
-    expect(one.log()).toContain(`OrdersController.pay: @Locked "order:<id>" { wait: '2s' }`);
+    expect(one.log()).toContain(`OrdersController.sync: @Locked "order:<id>" { wait: '2s' }`);
     expect(one.log()).not.toContain('WARN');
 
-    const first = one.pay(7);
+    const first = one.sync(7);
     await waitFor(async () => (await redis.exists('lock:{order:7}')) === 1);
-    const second = await other.pay(7);
+    const second = await other.sync(7);
     expect([second.status, second.headers.get('retry-after')]).toEqual([429, expect.stringMatching(/^\d+$/)]);
     expect(await second.json()).toMatchObject({ error: 'LOCK_TIMEOUT' });
-    const paid = await first;
-    expect([paid.status, await paid.json()]).toEqual([201, { paid: 7, by: expect.any(Number) }]);
+    const synced = await first;
+    expect([synced.status, await synced.json()]).toEqual([201, { synced: 7, by: expect.any(Number) }]);
 
-    // When each report was written, to the second: no tick has two.
+    // The second in which each report was written. A duplicate means that a tick ran twice.
     const ticks = (): string[] =>
       [one, other].flatMap(({ log }) =>
         [...log().matchAll(/(\S+ [AP]M).+I write the report/g)].map(([, at]) => at ?? ''),
