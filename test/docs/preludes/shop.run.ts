@@ -1,4 +1,4 @@
-// The same as shop.ts, for the blocks that are run: with a Redis at REDIS_URL, and without a database.
+// Implements shop.ts for the blocks that run. It needs a Redis at REDIS_URL, but no database.
 import { Test } from '@nestjs/testing';
 import { LockService, RedisLockModule } from 'nestjs-redis-lock';
 import { DataSource } from 'typeorm';
@@ -11,8 +11,15 @@ export class Order implements declared.Order {
   fence = 0;
 }
 
-export class Receipt implements declared.Receipt {
-  id = 'receipt-1';
+export class Wallet implements declared.Wallet {
+  id = 1;
+  balance = 100;
+  fence = null;
+}
+
+export class LedgerEntry implements declared.LedgerEntry {
+  paymentId = 'payment-1';
+  amount = 10;
 }
 
 const module = await Test.createTestingModule({
@@ -25,12 +32,14 @@ export const id: typeof declared.id = 7;
 export const token: typeof declared.token = 1;
 
 export const placeOrder: typeof declared.placeOrder = async (userId) => Object.assign(new Order(), { userId });
+export const findPurchase: typeof declared.findPurchase = async () => null;
 export const findOrder: typeof declared.findOrder = async (orderId) => Object.assign(new Order(), { id: orderId });
 export const cancelOrder: typeof declared.cancelOrder = async () => undefined;
-export const pay: typeof declared.pay = async () => new Receipt();
+export const syncStock: typeof declared.syncStock = async () => undefined;
+export const checkForFraud: typeof declared.checkForFraud = async () => undefined;
 export const restock: typeof declared.restock = async () => 41;
 
-/** Replaces the method, as such decorators do. */
+/** Wraps the method like the real decorator, which hides its parameter names. */
 export const Transactional: typeof declared.Transactional = () => (_target, _name, descriptor: PropertyDescriptor) => {
   const method = descriptor.value as (...args: unknown[]) => unknown;
   descriptor.value = async function transactional(this: unknown, ...args: unknown[]) {

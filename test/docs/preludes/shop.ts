@@ -1,5 +1,5 @@
-// What code blocks of the documentation use without showing it, where `<!-- prelude: shop -->` stands before them.
-// No imports: a block shows those itself, and its file must not have them twice.
+// Declares the names that a code block marked `<!-- prelude: shop -->` uses without showing them.
+// This file is appended to the block, so an import here could clash with the block's own.
 
 export declare class Order {
   id: number;
@@ -8,8 +8,15 @@ export declare class Order {
   fence: number;
 }
 
-export declare class Receipt {
-  id: string;
+export declare class Wallet {
+  id: number;
+  balance: number;
+  fence: string | null;
+}
+
+export declare class LedgerEntry {
+  paymentId: string;
+  amount: number;
 }
 
 export declare const locks: import('nestjs-redis-lock').LockService;
@@ -18,9 +25,11 @@ export declare const id: number;
 export declare const token: number;
 
 export declare function placeOrder(userId: number, voucherId: number): Promise<Order>;
+export declare function findPurchase(userId: number, voucherId: number): Promise<Order | null>;
 export declare function findOrder(orderId: number): Promise<Order>;
 export declare function cancelOrder(order: Order, reason: string): Promise<void>;
-export declare function pay(options: { signal: AbortSignal; fence: number }): Promise<Receipt>;
+export declare function syncStock(options: { signal: AbortSignal; fence: number }): Promise<void>;
+export declare function checkForFraud(walletId: number, amount: number): Promise<void>;
 export declare function restock(): Promise<number>;
 export declare function Transactional(): MethodDecorator;
 export declare function Transaction(): MethodDecorator;
