@@ -38,7 +38,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $value }} callers are waiting for {{ $labels.template }}, and the queue is growing.'
-          remedy: 'See who holds the lock and whether that work hangs. Limit it with "maxHold", and the queue with "maxWaiters".'
+          remedy: 'See who holds the lock and whether that work hangs. Limit the hold with "maxHold" (the work goes on), and the queue with "maxWaiters".'
 
       - alert: LockRenewalOverdue
         # A third of the default "ttl". Use a third of your shortest one.
@@ -80,7 +80,7 @@ groups:
           summary: 'The task {{ $labels.template }} was due at least twice, and no node has run it.'
           remedy: >-
             See the outcomes of nestjs_redis_lock_task_runs_total. "failed": read the log of the task. LOCK_BUSY: an earlier run still holds the
-            lock, so limit it with "maxHold". LOCK_UNAVAILABLE: check Redis.
+            lock, so stop it; "maxHold" frees the lock, but the work goes on. LOCK_UNAVAILABLE: check Redis.
       - alert: TaskNotRun
         expr: >-
           sum by (client, template) (increase(nestjs_redis_lock_task_runs_total{outcome="run"}[3h])) == 0

@@ -180,7 +180,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   /**
    * Joins a lock that another process handed over with {@link LockHandle.serialize}. You get a lease of your own, which
    * is renewed like any other. The key is free once everyone who holds the lock has released it. Both clients need the
-   * same `prefix`.
+   * same `prefix`. Holders don't exclude each other, so make a job that can be delivered twice idempotent.
    * @param text what `serialize()` returned.
    * @param options your lease: `ttl`, `renew` and `maxHold`.
    * @throws LockLostError if the lock has ended in the meantime. LockUnavailableError, LockShutdownError.
@@ -246,7 +246,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   /**
    * Calls the work outside all locks that the caller is inside of, so that it waits for them instead of re-entering
    * them. Use it for what you don't await: events, timers, background work. If you await work that needs your own
-   * lock, it times out.
+   * lock, it times out. So does work whose `wait` ends before you release the lock.
    * @returns what the work returns.
    * @throws LockArgumentError if the work isn't a function.
    * @example

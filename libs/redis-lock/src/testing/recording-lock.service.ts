@@ -28,7 +28,7 @@ export interface RecordedCall {
  * leases end, and locks can be lost. It closes with the application that uses it, so create a new one for each test.
  * @example
  * ```ts
- * const lockOptions = { maxHold: '1m' } as const; // what the app passes to `forRoot`, besides `connection`
+ * const lockOptions = { ttl: '30s' } as const; // what the app passes to `forRoot`, besides `connection`
  * const locks = new RecordingLockService(lockOptions);
  * const module = await Test.createTestingModule({ imports: [AppModule] })
  *   .overrideProvider(LockService)

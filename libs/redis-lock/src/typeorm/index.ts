@@ -32,7 +32,10 @@ export interface FencedUpdateOptions {
  * Updates rows unless a later holder of the lock has written them, and stores the fencing token in them. It's a single
  * `UPDATE … WHERE … AND (fence IS NULL OR fence <= token)`, and runs in the manager's transaction if there is one. For
  * MySQL, MariaDB and PostgreSQL.
- * @param manager that of a DataSource or a transaction, or `repository.manager`.
+ *
+ * If a write depends on what you read, first claim the row by passing `{}` as the values. Otherwise a former holder can
+ * write between your read and your write, and that update is lost.
+ * @param manager the entity manager of a DataSource or a transaction, or `repository.manager`.
  * @param where selects the rows, and must have a condition. A value of `null` or `undefined` matches no row. If it
  * matches several, those that a later holder has written are left alone.
  * @param lock the lock's handle or its fencing token. The same token may write again.
@@ -42,7 +45,11 @@ export interface FencedUpdateOptions {
  * instead of writing rows, for a `where` that `manager.update` refuses.
  * @example
  * ```ts
- * await locks.run(`voucher:${id}`, (lock) => fencedUpdate(manager, Voucher, { id }, { stock: () => 'stock - 1' }, lock));
+ * await locks.run(`wallet:${id}`, async (lock) => {
+ *   await fencedUpdate(manager, Wallet, { id }, {}, lock); // claims the row
+ *   const wallet = await manager.findOneByOrFail(Wallet, { id });
+ *   await fencedUpdate(manager, Wallet, { id }, { creditLimit: await assess(wallet) }, lock);
+ * });
  * ```
  */
 export async function fencedUpdate<Entity extends ObjectLiteral>(

@@ -31,8 +31,8 @@ export interface LockOptions {
    */
   minHold?: Duration;
   /**
-   * The longest time the lock is held. After that it's released, its signal aborts and it counts as lost, whether or
-   * not the work has finished.
+   * The longest time the lock is held. After that it's released, its signal aborts and it counts as lost. The work
+   * isn't stopped, so it can overlap the next holder's.
    * @default none; without it, a lock held for a minute logs a warning and emits `heldLong`, once
    */
   maxHold?: Duration;

@@ -10,6 +10,6 @@ export function logLongHold(throttled: ThrottledLog, key: KeyName, heldMs: numbe
     labelOf(key),
     (more) =>
       `Lock "${key.text}" has been held for ${Math.floor(heldMs / 1000)} s and ${lease}.${more} ` +
-      'Set "maxHold" above the expected duration, so that hung work loses its lock.',
+      'Set "maxHold" above the expected duration, so that hung work loses its lock. The work itself is not stopped.',
   );
 }

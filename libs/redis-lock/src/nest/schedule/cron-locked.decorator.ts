@@ -30,7 +30,7 @@ export interface CronLockedOptions extends TaskOptions, Pick<LockedOptions, 'ins
  *
  * >```ts
  * >@Cron('0 2 * * *')
- * >@CronLocked('nightly-report', { maxHold: '30m' })
+ * >@CronLocked('nightly-report')
  * >async report(): Promise<void> { … }
  * >```
  *

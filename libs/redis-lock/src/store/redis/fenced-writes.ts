@@ -63,6 +63,9 @@ return nil
  * Writes a value to Redis, unless a later holder of the lock has already written it. One script compares and writes.
  * The highest fencing token is stored next to the value, in {@link fenceKey}. All writes to this key must go through
  * `fencedSet` or {@link fencedDel}.
+ *
+ * A former holder can still write between your read and your write. If the new value depends on the old one, use an
+ * atomic command or a script.
  * @param redis your ioredis client. Its `keyPrefix` applies.
  * @param lock the lock's handle or its fencing token. The same token may write again.
  * @throws FencedError if a later holder has written the value. LockUnavailableError if something else is stored in
