@@ -1,9 +1,11 @@
-import { beforeAll, expect, test } from '@jest/globals';
+import { beforeAll, expect, jest, test } from '@jest/globals';
+import { StockService } from '../../apps/flash-sale/src/stock/stock.service.js';
 import type { TestResponse, TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { describeWithMariadb } from '../support/redis.js';
+import { deferred } from '../support/wait-for.js';
 import { useNodes } from './support/use-nodes.js';
 
-/** Larger than any that is minted before the year 2200. */
+/** Larger than any fencing token issued before the year 2200. */
 const newerToken = 8e15;
 
 describeWithMariadb('POST /stock/:productId/deduct', () => {
@@ -27,6 +29,34 @@ describeWithMariadb('POST /stock/:productId/deduct', () => {
     const refused = responses.flatMap(({ status, message }) => (status === 200 ? [] : [[status, message]]));
     expect(refused).toEqual(Array.from({ length: 20 }, () => [400, 'Insufficient stock']));
     expect(await app.redis.get(product(1))).toBe('0');
+  });
+
+  /** Starts a deduction, and pauses it between its read and its write. Returns a function that lets it finish. */
+  async function pauseDeduction(at: TestApp, id: number, quantity: number): Promise<() => Promise<number>> {
+    const service = at.app.get<StockService, { save(key: string, stock: number): Promise<void> }>(StockService);
+    const [read, resumed] = [deferred(), deferred()];
+    const spy = jest.spyOn(service, 'save').mockImplementation(async (key, stock) => {
+      spy.mockRestore();
+      read.resolve();
+      await resumed.promise;
+      await service.save(key, stock);
+    });
+    const response = at.post(`/stock/${id}/deduct`, { quantity });
+    await read.promise;
+    return async () => {
+      resumed.resolve();
+      return (await response).status;
+    };
+  }
+
+  test("rejects a former holder's write once the next holder has read the stock", async () => {
+    await app.redis.set(product(6), 10);
+    const finishFormer = await pauseDeduction(node(0), 6, 8);
+    await app.redis.del(`${app.prefix}:lock:{stock:6}`);
+    const finishNext = await pauseDeduction(node(1), 6, 7);
+    const former = [await finishFormer(), await app.redis.get(product(6))];
+    const next = [await finishNext(), await app.redis.get(product(6))];
+    expect({ former, next }).toEqual({ former: [409, '10'], next: [200, '3'] });
   });
 
   test('treats an unknown product as out of stock', async () => {

@@ -1,6 +1,16 @@
 import { BadRequestException, ConflictException, Injectable } from '@nestjs/common';
 import { Redis } from 'ioredis';
-import { currentLock, fencedSet, Locked } from 'nestjs-redis-lock';
+import { currentLock, fencedSet, fenceKey, Locked } from 'nestjs-redis-lock';
+
+/**
+ * Returns the stock and raises its fence, so that a former holder can't write between this read and the next write.
+ * KEYS: the stock, its fence. ARGV: the fencing token.
+ */
+const CLAIM_AND_READ = /* lua */ `
+local stock = redis.call('GET', KEYS[1])
+local highest = tonumber(redis.call('GET', KEYS[2]) or 0)
+if stock and highest and highest < tonumber(ARGV[1]) then redis.call('SET', KEYS[2], ARGV[1]) end
+return stock`;
 
 /** Keeps each product's stock in Redis, at `<prefix>:product:<id>`. A missing key means no stock. */
 @Injectable()
@@ -11,7 +21,7 @@ export class StockService {
   @Locked('stock:<productId>', { ttl: '10s' })
   async deduct(productId: number, quantity: number): Promise<number> {
     const key = `product:${productId}`;
-    const stock = Number(await this.redis.get(key));
+    const stock = Number(await this.redis.eval(CLAIM_AND_READ, 2, key, fenceKey(key), currentLock().fencingToken));
     if (!Number.isSafeInteger(stock)) {
       throw new ConflictException(`The stock of product ${productId} is not a whole number. Correct it in Redis`);
     }
@@ -21,7 +31,7 @@ export class StockService {
     return remaining;
   }
 
-  /** Throws FencedError if this node has lost the lock and a later holder has already written the stock. */
+  /** Throws FencedError if this node has lost the lock and a later holder has claimed the stock. */
   protected async save(key: string, stock: number): Promise<void> {
     await fencedSet(this.redis, key, String(stock), currentLock());
   }
