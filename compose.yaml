@@ -38,8 +38,8 @@ services:
       test: [CMD, node, -e, "fetch('http://127.0.0.1:3000/health/ready').then(({ ok }) => process.exit(ok ? 0 : 1))"]
       interval: 2s
       retries: 30
-    # More than a node takes to finish what it does under its locks.
-    stop_grace_period: 15s
+    # Longer than the 55 s that main.ts allows for a shutdown.
+    stop_grace_period: 60s
   node-2:
     <<: *node
     ports: ['127.0.0.1:3002:3000']

@@ -5,6 +5,6 @@ const { defaultJobOptions, TRY_LATER } = await moduleOfApp('queued/orders.queue.
 defaultJobOptions.attempts = 1;
 TRY_LATER.delete('LOCK_SHUTDOWN');
 
-// The app exits 8 s after the signal. Whether its last requests fit into that depends on the machine, so the siege's
+// The app exits 55 s after the signal. Whether its last requests fit into that depends on the machine, so the siege's
 // own limit applies instead.
 process.once('SIGTERM', () => Object.assign(process, { exit() {} }));

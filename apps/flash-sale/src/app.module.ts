@@ -42,8 +42,6 @@ import { StockModule } from './stock/stock.module.js';
       useFactory: ({ REDIS_URL, REDIS_PREFIX }: AppConfig) => ({
         connection: REDIS_URL,
         prefix: `${REDIS_PREFIX}:lock`,
-        // Must fit into the 8 s that main.ts allows for the whole shutdown.
-        shutdown: { drain: '5s' },
         telemetry: openTelemetry({ meterProvider }),
       }),
     }),

@@ -10,9 +10,9 @@ import { setUpOpenApi } from './openapi.js';
 const app = await NestFactory.create<NestFastifyApplication>(AppModule, createHttpAdapter());
 // Without the hooks, a SIGTERM would end the process in the middle of locked work.
 app.enableShutdownHooks();
-// Shutdown can hang while Redis is unreachable. Exit after 8 s, since the platform kills the process at 10 s.
+// Shutdown can hang while Redis is unreachable. Exit after 55 s, before Compose kills the process at 60 s.
 for (const signal of ['SIGTERM', 'SIGINT']) {
-  process.once(signal, () => setTimeout(() => process.exit(1), 8_000).unref());
+  process.once(signal, () => setTimeout(() => process.exit(1), 55_000).unref());
 }
 setUpOpenApi(app);
 // With an empty host, Node listens on all addresses: IPv4, and IPv6 if it is available.
