@@ -6,7 +6,10 @@ import { Repository } from 'typeorm';
 import type { CatalogueItemDto } from './catalogue.dto.js';
 import { Product } from './product.entity.js';
 
-/** Products are in the database and their prices in Redis. No transaction covers both, so a lock does. */
+/**
+ * Products are in the database and their prices in Redis. The lock keeps readers out while both are replaced, but can't
+ * make the two writes atomic: if the commit fails, the prices are wrong until the PUT is repeated.
+ */
 @Injectable()
 export class CatalogueService {
   constructor(
