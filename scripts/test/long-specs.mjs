@@ -52,7 +52,7 @@ const LONG = [
   'store/redis/topologies/valkey-rights',
   '(transactions|typeorm)/postgres',
   // The examples in the manual, the packed package, and earlier releases
-  'docs/(custom-store|examples|getting-started|install-lines|migrating|pages|testing|unit-testing)',
+  'docs/(custom-store|examples|getting-started|install-lines|migrating|pages|recipes|testing(-module)?|unit-testing)',
   'package/(api-reference|bundled-app|command-line|links|package|public-surface|store-entry)',
   'releases',
 ];

@@ -1,0 +1,177 @@
+import { beforeEach, describe, expect, test } from '@jest/globals';
+import type { Type } from '@nestjs/common';
+import { makeLost } from 'nestjs-redis-lock/testing';
+import { EntitySchema, type EntityManager } from 'typeorm';
+import { NestFixture } from '../../nest/support/nest-fixture.js';
+import { describeWithMariadb } from '../../support/redis.js';
+import { addInvoice, DatabaseFixture, pay } from '../../transactions/support/database.js';
+import { Race, twoNodes } from './race.js';
+import { blockOf, importRecipe } from './recipe.js';
+
+interface Shop {
+  buy(userId: number, voucherId: number): Promise<unknown>;
+}
+
+interface Wallets {
+  spend(id: number, amount: number, paymentId: string): Promise<void>;
+}
+
+const Wallet = new EntitySchema<{ id: number; balance: number; fence: string | null }>({
+  name: 'wallet',
+  columns: { id: { type: 'int', primary: true }, balance: { type: 'int' }, fence: { type: 'bigint', nullable: true } },
+});
+
+const LedgerEntry = new EntitySchema<{ paymentId: string; amount: number }>({
+  name: 'ledger',
+  columns: { paymentId: { type: 'varchar', primary: true }, amount: { type: 'int' } },
+});
+
+describeWithMariadb("The manual's", () => {
+  const fixture = NestFixture.use();
+  const database = DatabaseFixture.use(fixture);
+  const race = new Race(fixture);
+
+  /** Creates empty tables. */
+  async function tablesOf(...entities: (Type | EntitySchema)[]): Promise<EntityManager> {
+    const { manager } = await database.source({ entities, synchronize: true });
+    for (const entity of entities) await manager.clear(entity);
+    return manager;
+  }
+
+  describe('wallet', () => {
+    let manager: EntityManager;
+    let nodes: [Wallets, Wallets];
+
+    beforeEach(async () => {
+      manager = await tablesOf(Wallet, LedgerEntry);
+      await manager.insert(Wallet, { id: 1, balance: 100 });
+      const recipe = await importRecipe<{ Wallets: Type<Wallets> }>('docs/guarantees.md', 'class Wallets', {
+        given: { dataSource: manager.connection, Wallet, LedgerEntry, checkForFraud: race.slowWork },
+      });
+      nodes = await twoNodes(async () => (await fixture.module({ providers: [recipe.Wallets] })).get(recipe.Wallets));
+    });
+
+    const books = async () => ({
+      balance: await manager.sum(Wallet, 'balance'),
+      spent: await manager.sum(LedgerEntry, 'amount'),
+    });
+
+    test('books a repeated payment once', async () => {
+      await race.repeat(nodes, async (wallets) => wallets.spend(1, 30, 'a'));
+      expect(await books()).toEqual({ balance: 70, spent: 30 });
+    });
+
+    test.each(['first', 'last'])('matches its ledger if a former holder writes %s', async (order) => {
+      const former = await race.pause(async () => nodes[0].spend(1, 80, 'a'));
+      await race.loseLock('wallet:1');
+      const next = await race.pause(async () => nodes[1].spend(1, 70, 'b'));
+      for (const finish of order === 'first' ? [former, next] : [next, former]) await finish();
+      expect(await books()).toEqual({ balance: 30, spent: 70 });
+    });
+
+    test('in plain SQL matches its ledger if a former holder writes first', async () => {
+      const [claim = '', read = '', write = ''] = blockOf('docs/guarantees.md', 'UPDATE wallet').split(';');
+      const query = async <Result>(sql: string, values: Record<string, number>) =>
+        manager.query<Result>(sql.replaceAll(/:(\w+)/g, (_, name: string) => String(values[name])));
+      const spend = async (token: number, amount: number): Promise<void> => {
+        await query(claim, { id: 1, token });
+        const [{ balance }] = await query<[{ balance: number }]>(read, { id: 1 });
+        await race.slowWork();
+        const { affectedRows } = await query<{ affectedRows: number }>(write, {
+          id: 1,
+          token,
+          balance: balance - amount,
+        });
+        if (affectedRows === 1) await manager.insert(LedgerEntry, { paymentId: String(token), amount });
+      };
+      const paused = [await race.pause(async () => spend(1, 80)), await race.pause(async () => spend(2, 70))];
+      for (const finish of paused) await finish();
+      expect(await books()).toEqual({ balance: 30, spent: 70 });
+    });
+  });
+
+  describe('flash sale', () => {
+    /** Starts two nodes whose purchases are slow between the check and the first write. */
+    async function openSale(stock: number) {
+      const { Voucher, VoucherOrder, VoucherOrders } = await importRecipe<{
+        Voucher: Type<{ id: number; stock: number }>;
+        VoucherOrder: Type;
+        VoucherOrders: Type<Shop>;
+      }>('docs/choosing.md', 'class VoucherOrders');
+      const entities = [Voucher, VoucherOrder];
+      const manager = await tablesOf(...entities);
+      await manager.insert(Voucher, { id: 9, stock });
+      const [one, other] = await twoNodes(async () => {
+        const { app, source } = await database.node({ providers: [VoucherOrders], source: { entities } });
+        source.subscribers.push({ beforeUpdate: race.slowWork });
+        return app.get(VoucherOrders);
+      });
+      const books = async () => ({
+        stock: await manager.sum(Voucher, 'stock'),
+        orders: await manager.count(VoucherOrder),
+      });
+      return { one, other, books };
+    }
+
+    test('sells a user one voucher although the lock is lost', async () => {
+      const { one, other, books } = await openSale(10);
+      const finish = await race.pause(async () => one.buy(7, 9));
+      await race.loseLock('order:7:9');
+      await other.buy(7, 9);
+      await finish();
+      expect(await books()).toEqual({ stock: 9, orders: 1 });
+    });
+
+    test('sells the last voucher to one of two users', async () => {
+      const { one, other, books } = await openSale(1);
+      const finish = await race.pause(async () => one.buy(7, 9));
+      await other.buy(8, 9);
+      await finish();
+      expect(await books()).toEqual({ stock: 0, orders: 1 });
+    });
+  });
+
+  test('transaction inside a lock rolls back if the lock is lost', async () => {
+    const [one, other] = await twoNodes(async () => {
+      // Each node has only one call at a time, so a variable can stand for the async context.
+      let current: EntityManager;
+      const Transactional = () => (_target: object, _name: string, descriptor: PropertyDescriptor) => {
+        const buy = descriptor.value as Shop['buy'];
+        descriptor.value = async (userId: number, voucherId: number) =>
+          database.admin.transaction(async (manager) => {
+            current = manager;
+            return buy(userId, voucherId);
+          });
+      };
+      const findPurchase = async () => (await database.payments())[0];
+      const placeOrder = async () => pay(current, 'order').then(race.slowWork);
+      const { OrderService } = await importRecipe<{ OrderService: Type<Shop> }>(
+        'docs/transactions.md',
+        'class OrderService',
+        { given: { Transactional, findPurchase, placeOrder } },
+      );
+      const { app, locks } = await database.node({ providers: [OrderService] });
+      return { locks, buy: async () => app.get(OrderService).buy(7, 9) };
+    });
+    const finish = await race.pause(one.buy);
+    await makeLost(one.locks, 'order:7:9');
+    await other.buy();
+    await finish();
+    await one.buy();
+    expect(await database.payments()).toEqual(['order']);
+  });
+
+  test('transaction around a lock gives each invoice its own number', async () => {
+    const { OrdersModule } = await importRecipe<{ OrdersModule: Type }>('docs/transactions.md', 'class OrdersModule');
+    const calls = await twoNodes(async () => {
+      const { source, locks } = await database.node({ providers: [OrdersModule] });
+      return async () =>
+        source.transaction('READ COMMITTED', async (manager) => {
+          await locks.run('invoice-number', async () => addInvoice(manager));
+          await race.slowWork();
+        });
+    });
+    await race.overlap(...calls);
+    expect(await database.numbers()).toEqual([1, 2]);
+  });
+});

@@ -1,0 +1,83 @@
+import { beforeEach, expect, test } from '@jest/globals';
+import type { Type } from '@nestjs/common';
+import { NestFixture } from '../../nest/support/nest-fixture.js';
+import { describeWithRedis } from '../../support/redis.js';
+import { Race, twoNodes } from './race.js';
+import { importRecipe } from './recipe.js';
+import { deliver, importConsumer, orderInvoice } from './queue-recipes.js';
+
+describeWithRedis('With a duplicate on another node, at once and afterwards,', () => {
+  const fixture = NestFixture.use();
+  const race = new Race(fixture);
+  let booked: unknown[];
+
+  beforeEach(() => {
+    booked = [];
+  });
+
+  async function book<Entry>(entry: Entry): Promise<Entry> {
+    await race.slowWork();
+    booked.push(entry);
+    return entry;
+  }
+
+  const onTwoNodes = async <Service>(provider: Type<Service>) =>
+    twoNodes(async () => (await fixture.module({ providers: [provider] })).get(provider));
+
+  test('the locked purchase places one order', async () => {
+    const { ShopService } = await importRecipe<{
+      ShopService: Type<{ buy(user: number, dto: object): Promise<unknown> }>;
+    }>('docs/decorators.md', 'class ShopService', { given: { findPurchase: async () => booked[0], placeOrder: book } });
+    await race.repeat(await onTwoNodes(ShopService), async (shop) => shop.buy(7, { voucherId: 9 }));
+    expect(booked).toEqual([7]);
+  });
+
+  test('the webhook ships once', async () => {
+    const { Payments, WebhooksController } = await importRecipe<{ Payments: Type; WebhooksController: Type }>(
+      'docs/idempotent.md',
+      'class WebhooksController',
+      { given: { book }, replace: ['console.log', 'await book'] },
+    );
+    const nodes = await twoNodes(async () =>
+      fixture.server({ providers: [Payments], controllers: [WebhooksController] }),
+    );
+    const { status } = await race.repeat(nodes, async (node) =>
+      node.post('/webhooks/payments', { id: 'e1', orderId: 7 }),
+    );
+    expect([status, booked]).toEqual([200, ['Shipping order 7']]);
+  });
+
+  test('the payment route charges each user once', async () => {
+    const { PaymentsController } = await importRecipe<{ PaymentsController: Type }>(
+      'docs/idempotent.md',
+      'class PaymentsController',
+      { given: { book }, replace: ['return payment', 'return book(payment)'] },
+    );
+    const signIn = (request: { headers: Record<string, string> }, _: unknown, next: () => void): void => {
+      Object.assign(request, { user: { id: request.headers['user'] } });
+      next();
+    };
+    const nodes = await twoNodes(async () =>
+      fixture.server({ controllers: [PaymentsController], configure: (app) => app.use(signIn) }),
+    );
+    for (const [user, amount] of Object.entries({ ann: 10, bob: 20 })) {
+      const { json } = await race.repeat(nodes, async (node) =>
+        node.post('/payments', { amount }, { user, 'idempotency-key': 'k1' }),
+      );
+      expect(json).toEqual({ amount });
+    }
+    expect(booked).toEqual([{ amount: 10 }, { amount: 20 }]);
+  });
+
+  test('the consumer credits once, and acknowledges the duplicate', async () => {
+    const DepositsConsumer = await importConsumer(async () => book('credit'));
+    const answer = await race.repeat(await onTwoNodes(DepositsConsumer), deliver);
+    expect([answer, booked]).toEqual(['ack', ['credit']]);
+  });
+
+  test('the shared hold sends one invoice', async () => {
+    const work = await orderInvoice(fixture.client(), async () => book('invoice'));
+    await race.repeat([fixture.client(), fixture.client()], work);
+    expect(booked).toEqual(['invoice']);
+  });
+});

@@ -1,0 +1,35 @@
+import { codeBlocks } from '../markdown.js';
+import { readPage } from '../pages.js';
+import { compile, temporaryFolder } from '../run.js';
+
+/** What a reader adds to a block after copying it. */
+interface Additions {
+  /** The names that the block uses without defining them. */
+  given?: Record<string, unknown>;
+  /** Replaces the block's placeholder with real work. */
+  replace?: [placeholder: string | RegExp, code: string];
+}
+
+/** Returns the page's first code block that contains the text. */
+export function blockOf(page: string, text: string): string {
+  const block = codeBlocks(page, readPage(page)).find(({ code }) => code.includes(text));
+  if (!block) throw new Error(`${page} has no block with ${text}`);
+  return block.code;
+}
+
+/** Runs the page's first code block that contains the text, and returns its exports. */
+export async function importRecipe<Exports>(
+  page: string,
+  text: string,
+  { given = {}, replace }: Additions = {},
+): Promise<Exports> {
+  const original = blockOf(page, text);
+  const code = replace ? original.replace(...replace) : original;
+  if (replace && code === original) throw new Error(`The block in ${page} has no ${String(replace[0])}`);
+
+  await using folder = await temporaryFolder();
+  const shared = (await import(await folder.write('given.js', 'export default {};'))) as { default: object };
+  Object.assign(shared.default, given);
+  const prelude = `import given from './given.js'; const { ${Object.keys(given).join(', ')} } = given;`;
+  return (await import(await folder.write('recipe.js', prelude + compile(code)))) as Exports;
+}

@@ -1,0 +1,122 @@
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import type { Type } from '@nestjs/common';
+import { ScheduleModule } from '@nestjs/schedule';
+import { Test } from '@nestjs/testing';
+import { LockService, MemoryLockStore, RedisLockModule } from 'nestjs-redis-lock';
+import { Logs } from '../../nest/support/nest-fixture.js';
+import { deferred } from '../../support/wait-for.js';
+import { deliver, importConsumer, orderInvoice } from './queue-recipes.js';
+import { importRecipe } from './recipe.js';
+
+const MINUTE = 60_000;
+/** Two o'clock in Paris. */
+const TICK = Date.parse('2030-03-01T01:00Z');
+
+const { lockOptions } = await importRecipe<{ lockOptions: object }>('docs/getting-started.md', 'const lockOptions');
+const sleep = async (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+const hang = async (): Promise<void> => deferred().promise;
+
+let store: MemoryLockStore;
+
+beforeEach(() => {
+  jest.useFakeTimers({ now: TICK - 1_000, doNotFake: ['nextTick', 'queueMicrotask'] });
+  store = new MemoryLockStore();
+});
+
+// The nodes own nothing but fake timers, so this ends them all, including the crashed ones.
+afterEach(() => void jest.useRealTimers());
+
+/** Starts a node with the options from getting started. After `crash()`, none of its commands reach the store. */
+async function startNode(...providers: Type[]) {
+  let hasCrashed = false;
+  const link = new Proxy(store, {
+    get(target, name) {
+      const member: unknown = Reflect.get(target, name);
+      if (typeof member !== 'function') return member;
+      return (...args: unknown[]): unknown => {
+        if (!hasCrashed) return member.apply(target, args);
+        return name === 'renew' ? (args[0] as unknown[]).map(hang) : hang();
+      };
+    },
+  });
+  const imports = [ScheduleModule.forRoot(), RedisLockModule.forRoot({ ...lockOptions, store: link })];
+  const app = await Test.createTestingModule({ imports, providers }).setLogger(new Logs()).compile();
+  await app.init();
+  return { app, locks: app.get(LockService), crash: () => void (hasCrashed = true) };
+}
+
+/** Lets two minutes pass, and returns the call's result or error. */
+async function outcomeOf(call: Promise<unknown>): Promise<unknown> {
+  const outcome = call.catch((error: unknown) => error);
+  await jest.advanceTimersByTimeAsync(2 * MINUTE);
+  return outcome;
+}
+
+async function importExport(upload: (line: string) => Promise<void>): Promise<Type> {
+  const { Invoices } = await importRecipe<{ Invoices: Type }>('docs/scheduled-tasks.md', 'class Invoices', {
+    given: { upload },
+    replace: ['console.log', 'await upload'],
+  });
+  return Invoices;
+}
+
+test('a nightly export of six minutes runs once on two nodes', async () => {
+  const upload = jest.fn(async () => sleep(6 * MINUTE));
+  const Invoices = await importExport(upload);
+  await startNode(Invoices);
+  await startNode(Invoices);
+  await jest.advanceTimersByTimeAsync(20 * MINUTE);
+  expect(upload).toHaveBeenCalledTimes(1);
+});
+
+test("another node exports the same day after the first one's crash", async () => {
+  const exported: string[] = [];
+  const first = await startNode(await importExport(hang));
+  await jest.advanceTimersByTimeAsync(2_000);
+  await startNode(await importExport(async (line) => void exported.push(line)));
+  first.crash();
+  await jest.advanceTimersByTimeAsync(20 * MINUTE);
+  expect(exported).toEqual(['Exporting up to 2030-03-01T01:00:00.000Z, attempt 2']);
+});
+
+test.each([
+  ['had joined the shared hold', 0],
+  ['came too late to join', 2 * MINUTE],
+])('a redelivered job sends the invoice after the crash of a worker that %s', async (_when, queuedMs) => {
+  const [web, first, second] = [await startNode(), await startNode(), await startNode()];
+  let sent = 0;
+  const send = jest.fn(async (): Promise<void> => void sent++).mockImplementationOnce(hang);
+  const work = await orderInvoice(web.locks, send);
+  await jest.advanceTimersByTimeAsync(queuedMs);
+  void work(first.locks);
+  await jest.advanceTimersByTimeAsync(1_000);
+  first.crash();
+  expect([await outcomeOf(work(second.locks)), sent]).toEqual([undefined, 1]);
+});
+
+test("the consumer credits once although a nested call's lock was busy", async () => {
+  let credits = 0;
+  const DepositsConsumer = await importConsumer(async (): Promise<void> => {
+    credits++;
+    await locks.run('statement:7', async () => undefined);
+  });
+  const { app, locks } = await startNode(DepositsConsumer);
+  const busy = await (await startNode()).locks.acquire('statement:7');
+  expect(await outcomeOf(deliver(app.get(DepositsConsumer)))).toBe('requeue');
+  await busy.release();
+  expect(await outcomeOf(deliver(app.get(DepositsConsumer)))).toBe('ack');
+  expect(credits).toBe(1);
+});
+
+test('the detached restock follows an order that takes a minute', async () => {
+  const { locks } = await startNode();
+  const done: string[] = [];
+  const placeOrder = async (): Promise<void> => {
+    await jest.advanceTimersByTimeAsync(MINUTE);
+    done.push('order');
+  };
+  const restock = async (): Promise<number> => done.push('restock');
+  await importRecipe('docs/decorators.md', 'locks.detached', { given: { locks, placeOrder, restock } });
+  await jest.advanceTimersByTimeAsync(MINUTE);
+  expect(done).toEqual(['order', 'restock']);
+});
