@@ -135,8 +135,9 @@ describe('links, commands and licences', () => {
     expect(named.filter((name) => name === undefined || !(name in scripts))).toEqual([]);
   });
 
-  it('README.md links to every page of the manual', () => {
-    const listed = ['Guides', 'Reference'].flatMap((title) => links(section('README.md', title)));
+  it('README.md or docs/README.md links to every page of the manual', () => {
+    const reference = links(read('docs/README.md')).map((page) => `docs/${page}`);
+    const listed = [...links(section('README.md', 'Documentation')), ...reference];
     expect(originals.filter((page) => !page.endsWith('README.md') && !listed.includes(page))).toEqual([]);
   });
 });
