@@ -93,6 +93,31 @@ describe('Holding: each caller gets its own lease', () => {
   });
 });
 
+// Counted from a slow reply, a lease would outlast its key in Redis, and two holders could overlap.
+describe('Holding: a lease counts from when its command was sent', () => {
+  const fixture = VirtualFixture.use();
+
+  test('after a renewal', async () => {
+    const lock = await fixture.client().acquire('order', { ttl: '30s', renew: '10s' });
+    fixture.latency = 1_600;
+    await fixture.sleep(12_000);
+    fixture.latency = 0;
+    expectBetween(lock.remaining, certain(30_000) - 2_005, certain(30_000) - 1_995);
+    expect(lock.remaining).toBeLessThanOrEqual(await fixture.lease('order'));
+    await lock.release();
+  });
+
+  test('after an extension', async () => {
+    const lock = await fixture.client().acquire('order', { ttl: '5s', renew: false });
+    fixture.latency = 800;
+    await lock.extend('10s');
+    fixture.latency = 0;
+    expectBetween(lock.remaining, certain(10_000) - 802, certain(10_000) - 800);
+    expect(lock.remaining).toBeLessThanOrEqual(await fixture.lease('order'));
+    await lock.release();
+  });
+});
+
 describeWithRedisServer('Holding: a lease that has ended on a real server', () => {
   const fixture = LockFixture.use();
 
