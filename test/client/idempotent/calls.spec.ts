@@ -160,6 +160,14 @@ describeWithRedisServer('Idempotent calls', () => {
 describe('Idempotent calls (timing and commands)', () => {
   const fixture = VirtualFixture.use();
 
+  test('a stored result is returned even if the round trip exceeds commandTimeout', async () => {
+    const locks = fixture.client();
+    await locks.idempotent('pay', () => 1);
+    fixture.latency = 1_200;
+    expect(await locks.idempotent('pay', () => 2)).toBe(1);
+    fixture.latency = 0;
+  });
+
   test('run once, and return the stored result to later calls of any client without a lock', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const { work, runs } = counted((run) => ({ run, lines: ['a', null, 1.5, true], note: 'é€😀' }));

@@ -32,7 +32,7 @@ const WORK_MS = 40;
 const CALM_RATE = 6;
 const HIGH_RATE = 200;
 
-/** The default `wait`, within which the callers of the trouble leave, and the time to reconnect. */
+/** Long enough for earlier callers to time out with the default `wait`, and for the clients to reconnect. */
 const RECOVERY_MS = 7_000;
 
 describe.each(TYPES)('Calls for %s that keep arriving', (_, backend, call) => {
@@ -71,7 +71,7 @@ describe.each(TYPES)('Calls for %s that keep arriving', (_, backend, call) => {
     for (const server of fixture.servers) server.argumentMs = backend === 'redlock' ? 0.2 : 1;
     const { errors } = await traffic.offer(backend === 'redlock' ? 400 : 150, 8_000);
     await traffic.offer(CALM_RATE, RECOVERY_MS);
-    // The report of the overload ends 10 s after the last call that was shed.
+    // The overload warning clears 10 s after the last refused call.
     await expectRecovery(traffic, 10_000);
     expect(fixture.warnings).toContainEqual(expect.stringMatching(/REDIS_REFUSING.*overloaded/));
     expect(await errors).not.toEqual([]);
@@ -192,14 +192,6 @@ describe('Redlock with one lagging server', () => {
 
 describe('An idle Redis whose round trip exceeds commandTimeout', () => {
   const fixture = VirtualFixture.use();
-
-  test('serves a stored result', async () => {
-    const locks = fixture.client();
-    await locks.idempotent('pay', () => 1);
-    fixture.latency = 1_200;
-    expect(await locks.idempotent('pay', () => 2)).toBe(1);
-    fixture.latency = 0;
-  });
 
   test('serves every call', async () => {
     const locks = fixture.client();

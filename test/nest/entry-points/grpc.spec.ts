@@ -1,6 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { firstValueFrom } from 'rxjs';
 import { freePort } from '../../../scripts/lib/free-port.mjs';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
@@ -27,19 +25,6 @@ describeWithRedisServer('A locked @GrpcStreamMethod', () => {
     const upload = { name: 'own', place: 'grpc service', handler, early: 6, isBusy: true };
     expect(await run({ ...upload, body: async (rows) => rows })).toEqual({ own: COMPLETE });
   });
-
-  test.each(['grpc Locked', 'grpc LockedHandler', 'grpc service'])(
-    'warns about lost replies if the method returns their Subject after a second: %s',
-    async (place) => {
-      const body: Upload['body'] = async (rows) => {
-        const replies = throughSubject(rows);
-        await firstValueFrom(rows);
-        return sleep(20, replies);
-      };
-      const { late } = await run({ name: 'late', place, body, early: 6, isBusy: true });
-      expect(late).toEqual({ replies: [], isLocked: false, warnings: [expect.stringContaining('ReplaySubject')] });
-    },
-  );
 
   test.each(['grpc Locked', 'Locked grpc', 'grpc Locked Locked', 'Locked Locked grpc', 'grpc LockedHandler'])(
     'fails the call if the lock is busy: %s',

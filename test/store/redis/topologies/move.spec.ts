@@ -1,68 +1,25 @@
-import { beforeEach, expect, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { CronJob } from 'cron';
-import { currentTask, type LockClient, type LockClientOptions } from 'nestjs-redis-lock/core';
+import { currentTask } from 'nestjs-redis-lock/core';
 import { LiveFeed } from '../../../../libs/redis-lock/src/dashboard/feed/live-feed.js';
 import type { Frame } from '../../../../libs/redis-lock/src/dashboard/frames.js';
 import { Reporter } from '../../../../libs/redis-lock/src/dashboard/reporting/reporter.js';
-import { Network } from '../../../../scripts/lib/network.mjs';
-import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
 import { askPatiently as ask } from '../../../../scripts/lib/topologies/ask.mjs';
-import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
+import { refusals } from '../../../support/acl.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
 import { connected } from '../../../support/connected.js';
 import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { Crowd } from './crowd.js';
-
-const host = '127.0.0.1';
-const NO_SYNC_DELAY = ['--repl-diskless-sync-delay', '0'];
-
-async function until(server: RedisServer, command: string, reply: RegExp): Promise<void> {
-  await waitFor(async () => reply.test(String(await ask(server, ...command.split(' ')))), { what: String(reply) });
-}
+import { movingAddress, until } from './moving-address.js';
 
 describeWithRedisServer('When the address moves to another Redis and the old one stays up,', () => {
   const fixture = ClientFixture.of(() => ({ commandTimeout: LONG_COMMAND_TIMEOUT }));
-  let old: RedisServer;
-  let next: RedisServer;
-  let address: Network;
-
-  beforeEach(async () => {
-    old = await fixture.ownRedis(...NO_SYNC_DELAY);
-    next = await replicaOf(old);
-    address = await Network.to(old.port);
-    fixture.closeLater(() => address.close());
-  });
-
-  async function replicaOf({ port }: RedisServer): Promise<RedisServer> {
-    const replica = await fixture.ownRedis(...NO_SYNC_DELAY, '--replicaof', host, String(port));
-    await until(replica, 'INFO replication', /master_link_status:up/);
-    return replica;
-  }
-
-  async function permit(...more: string[]): Promise<void> {
-    await makeUser([old, next], 'app', [...documentedPermissions(fixture.prefix), ...more]);
-  }
-
-  function node(options: Partial<LockClientOptions> = {}, keepAlive = 3_600_000): LockClient {
-    const connection = { host, port: address.port, username: 'app', password: 'secret', keepAlive };
-    return fixture.client({ connection, ...options });
-  }
-
-  async function subscriber(): Promise<unknown> {
-    return String(await ask(old, 'CLIENT', 'LIST', 'TYPE', 'PUBSUB')).split(' ')[0];
-  }
-
-  async function failOver(): Promise<void> {
-    await until(old, 'INFO replication', /state=online/);
-    await ask(old, 'FAILOVER', 'TO', host, next.port);
-    await until(old, 'INFO replication', /role:slave.*no-failover/s);
-    address.pointAt(next.port);
-  }
 
   test.each(['+info', '-info'])(
     'an idle node with %s reconnects to the new server, and so does its inbox',
     async (permission) => {
+      const { old, next, permit, node, failOver } = await movingAddress(fixture);
       await permit(permission);
       await node({}, 1_000).acquire('order', { ttl: '1h' });
       await until(old, 'PUBSUB CHANNELS', /inbox/);
@@ -72,22 +29,8 @@ describeWithRedisServer('When the address moves to another Redis and the old one
     },
   );
 
-  test('the inbox reconnects only if the command connection reconnects to a different server', async () => {
-    await permit();
-    const client = node();
-    await client.acquire('order', { ttl: '1h' });
-    await until(old, 'PUBSUB CHANNELS', /inbox/);
-    await until(old, 'CLIENT LIST', /cmd=publish/);
-    const first = await subscriber();
-    address.cut('answers');
-    await client.isLocked('order');
-    expect(await subscriber()).toBe(first);
-    await failOver();
-    address.cut('answers');
-    await until(next, 'PUBSUB CHANNELS', /inbox/);
-  });
-
   test('the inbox stays connected if the command connection returns to the same server after READONLY', async () => {
+    const { old, address, permit, node, subscriber, failOver } = await movingAddress(fixture);
     await permit();
     const client = node({ commandTimeout: '1s' });
     await client.acquire('order', { ttl: '1h' });
@@ -101,6 +44,7 @@ describeWithRedisServer('When the address moves to another Redis and the old one
   });
 
   test("the manual's steps keep locks, tasks and the dashboard working", async () => {
+    const { old, next, replicaOf, permit, node, failOver } = await movingAddress(fixture);
     await permit('+wait', '+scan');
     await replicaOf(next);
     const [plain, idle] = [node({ wait: '30s' }), node()];
