@@ -1,4 +1,4 @@
-# Runs the quick checks for a pull request, and everything for main and, called by release.yml, for a tag.
+# A pull request runs the quick checks. Main runs everything, and so does a tag, through release.yml.
 name: ci
 
 on:
@@ -44,16 +44,38 @@ jobs:
         node: [20, 22, 24, 26]
     steps:
       - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0 # the long suite builds the released commits
       - uses: actions/setup-node@v4
         with:
           node-version: ${{ matrix.node }}
           cache: npm
       - uses: ./.github/actions/long-suite
-      # As root, it installs Redis, and the programs that only tests need.
-      # The set-up goes on without a program that it can't get, so --no-skips fails the tests that need it.
-      - run: sudo --preserve-env=CI env "PATH=$PATH" .ci/run --no-skips
+      # As root, the set-up installs Redis and the programs that only tests need.
+      # If it can't install one of those programs, --no-skips fails the tests that need it.
+      - run: sudo --preserve-env=CI env "PATH=$PATH" .ci/run --no-skips --testPathIgnorePatterns=/test/releases/
+
+  # Runs each earlier release beside the current code.
+  releases:
+    if: github.event_name != 'pull_request'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the releases are built from their commits
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - uses: ./.github/actions/long-suite
+      # This empties node_modules, so it must run before the cache is restored.
+      - run: npm ci
+      # The cache has a folder per commit. After a release, the previous cache is restored and only that release is built.
+      - uses: actions/cache@v4
+        with:
+          path: node_modules/.cache/releases
+          key: releases-${{ hashFiles('test/releases/support/build.mjs') }}-${{ hashFiles('test/releases/releases.ts') }}
+          restore-keys: releases-${{ hashFiles('test/releases/support/build.mjs') }}-
+      - run: sudo --preserve-env=CI env "PATH=$PATH" npm test -- test/releases/ --no-skips
 
   matrix:
     if: github.event_name != 'pull_request'
@@ -67,7 +89,7 @@ jobs:
           cache: npm
       - run: sudo env "PATH=$PATH" npm run matrix
 
-  # The image of the example app, and the servers and nodes of the compose file.
+  # Builds the example app's image, and checks that each node in the compose file answers.
   compose:
     if: github.event_name != 'pull_request'
     runs-on: ubuntu-24.04

@@ -15,12 +15,10 @@ jobs:
     timeout-minutes: 160
     steps:
       - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0 # the long suite builds the released commits
       - uses: actions/setup-node@v4
         with:
           node-version: 24
           cache: npm
       - uses: ./.github/actions/long-suite
       - run: echo "PROPERTY_SEED=$SRANDOM" | tee -a "$GITHUB_ENV"
-      - run: sudo --preserve-env=CI,PROPERTY_SEED env "PATH=$PATH" .ci/run
+      - run: sudo --preserve-env=CI,PROPERTY_SEED env "PATH=$PATH" .ci/run --testPathIgnorePatterns=/test/releases/
