@@ -33,5 +33,9 @@ jobs:
       - run: >-
           sudo env "PATH=$PATH" npm install --save-dev --force --workspaces --include-workspace-root
           @nestjs/{common,core,testing,platform-express,platform-fastify,schedule,event-emitter,bullmq,cqrs}@latest
+          @nestjs/{microservices,websockets,platform-socket.io,platform-ws,graphql,apollo}@latest
           cron@latest typeorm@latest ioredis@5 ioredis6@npm:ioredis@latest
       - run: sudo --preserve-env=CI env "PATH=$PATH" npm test
+      - name: The long suite's specs of private members, gRPC and apps without locks
+        if: ${{ !cancelled() }}
+        run: sudo --preserve-env=CI env "PATH=$PATH" npm test -- private-members entry-points/grpc test/nest/guest
