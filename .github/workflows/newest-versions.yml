@@ -35,6 +35,8 @@ jobs:
           @nestjs/{common,core,testing,platform-express,platform-fastify,schedule,event-emitter,bullmq,cqrs}@latest
           @nestjs/{microservices,websockets,platform-socket.io,platform-ws,graphql,apollo}@latest
           cron@latest typeorm@latest ioredis@5 ioredis6@npm:ioredis@latest
+      # @nestjs/schedule pins its own copy of cron, and the specs need it to use the same copy as they do.
+      - run: sudo rm -rf node_modules/@nestjs/schedule/node_modules/cron
       - run: sudo --preserve-env=CI env "PATH=$PATH" npm test
       - name: The long suite's specs of private members, gRPC and apps without locks
         if: ${{ !cancelled() }}
