@@ -77,7 +77,11 @@ describeWithRedis('The dashboard stream', () => {
     await elected;
     await waitFor(async () => (await one.locks.inspect('leader')).waiting === 1, { what: 'the other one waits' });
     const page = await openStream(one, 'leader');
-    const open = await page.until('the queue appears', ({ open: lock }) => lock?.waiters.length === 1 && lock);
+    // Only its process's report shows that a waiter is a candidate, and that can arrive after the queue.
+    const open = await page.until(
+      'the queued candidate is not counted',
+      ({ open: lock }) => lock?.waiters.length === 1 && lock.waiting === 0 && lock,
+    );
     expect(open).toMatchObject({ held: 1, waiting: 0 });
   });
 
