@@ -24,7 +24,9 @@ describe('Idempotent calls on a slow store', () => {
     'log $lines lines if they $how',
     async ({ calls = 10, gapMs = 1_000, readMs = 1_200, wait = 5_000, problems, lines }) => {
       const store = Object.assign(fixture.store, { problems });
-      jest.spyOn(store.answers, 'read').mockImplementation(async () => new Promise((done) => setTimeout(done, readMs)));
+      jest
+        .spyOn(store.answers, 'read')
+        .mockImplementation(async () => new Promise((done) => setTimeout(done, readMs, undefined)));
       const { client } = fixture.client({ store, wait });
       const outcomes = [];
       for (let n = 0; n < calls; n++) {
