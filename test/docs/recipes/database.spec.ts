@@ -63,7 +63,7 @@ describeWithMariadb("The manual's", () => {
 
     test.each(['first', 'last'])('matches its ledger if a former holder writes %s', async (order) => {
       const former = await race.pause(async () => nodes[0].spend(1, 80, 'a'));
-      await race.loseLock('wallet:1');
+      await race.loseLock('account:1');
       const next = await race.pause(async () => nodes[1].spend(1, 70, 'b'));
       for (const finish of order === 'first' ? [former, next] : [next, former]) await finish();
       expect(await books()).toEqual({ balance: 30, spent: 70 });
