@@ -155,6 +155,17 @@ describe('The record of finished work', () => {
     },
   );
 
+  test.each([
+    [900, 450],
+    [30_000, 4_300],
+  ])('returns within a fixed lease of %d ms if the read after its mark gets no reply', async (ttl, limitMs) => {
+    const { store, work } = failing(FAULTS['refuses its size']);
+    const stall = () => jest.spyOn(store.answers, 'read').mockReturnValue(new Promise(() => {}));
+    const locks = fixture.client({ store, ttl: `${ttl}ms`, renew: false });
+    expect(await locks.idempotent('pay', () => (work(), stall(), RESULT))).toBe(RESULT);
+    expectBetween(fixture.now, limitMs - 300, limitMs + 100);
+  });
+
   test('is marked only once, and returns within a fixed lease, if the store keeps throttling', async () => {
     const fault = jest.fn(FAULTS.throttles);
     const { store, work } = failing(fault);
