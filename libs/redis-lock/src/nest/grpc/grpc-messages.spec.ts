@@ -82,6 +82,16 @@ describe.each([11, 12])('A locked async service on Nest %d', (nest) => {
     expect(saved).toEqual(ROWS);
   });
 
+  test('gets its rows after 1 s if it returns a Subject that already has a subscriber', async () => {
+    const { send, call, save, saved } = await upload(nest);
+    const replies = new Subject();
+    replies.subscribe();
+    void call(async (rows) => (save(rows), replies));
+    send(ROWS);
+    await pass(1_110);
+    expect(saved).toEqual(ROWS);
+  });
+
   test('takes a backlog that is too large for a list of arguments', async () => {
     const { source, send, call, save, saved } = await upload(nest);
     send(Array.from({ length: 200_000 }, () => ({})));
@@ -106,6 +116,21 @@ test.each<[string, number, (rows: Observable<unknown>) => Promise<unknown>]>([
   send(ROWS);
   await pass(2_000);
   expect(logged).toEqual(Array(times).fill(expect.stringContaining('[GRPC_REPLIES_LOST] Imports.upload')));
+});
+
+test.each([
+  [30, 1_000],
+  [3_000, 3_000],
+])('on Nest 11, a service with a backlog of %d rows keeps %d of a long stream', async (backlog, kept) => {
+  const { send, call, save, saved } = await upload(11);
+  const result = call(async (rows) => (rows.subscribe(), after(2_000, rows)));
+  for (const length of [backlog, 5_000]) {
+    send(Array.from({ length }, () => ({})));
+    await pass(1_200);
+  }
+  save(await result);
+  await pass(10);
+  expect(saved).toHaveLength(kept);
 });
 
 test('the messages are found behind arguments that are strict or revoked proxies', async () => {

@@ -7,7 +7,10 @@ export const PATIENCE_MS = 1_000;
 /** The length of an extended wait, in rounds of {@link PATIENCE_MS}. */
 const EXTENDED_ROUNDS = 5;
 
-const listenersOf = new WeakMap<object, Set<() => void>>();
+/** The calls that wait on one stream of replies, and how many subscriptions have come for them. */
+type Watchers = { readonly listeners: Set<() => void>; subscriptions: number };
+
+const watchersOf = new WeakMap<object, Watchers>();
 
 /** The wait for a gRPC handler to resolve, after its async service has ended. The service can't see that happen. */
 export class HandlerWait {
@@ -25,13 +28,14 @@ export class HandlerWait {
 
   /**
    * Reports the next subscription to the service's replies. It patches the stream instead of wrapping it, because the
-   * caller may compare it or use it as a Subject. If several calls share a stream, a subscription counts for the oldest.
+   * caller may compare it or use it as a Subject. Calls that share a stream wait until there is a subscription for each.
    */
   watch(replies: Observable<unknown>, onSubscribe: () => void): void {
-    const listeners = listenersOf.get(replies) ?? new Set();
-    if (!listenersOf.has(replies)) reportSubscriptions(replies, listeners);
-    listenersOf.set(replies, listeners.add(onSubscribe));
-    this.unwatch = () => listeners.delete(onSubscribe);
+    const watchers = watchersOf.get(replies) ?? countSubscriptions(replies);
+    watchers.listeners.add(onSubscribe);
+    this.unwatch = (): void => {
+      if (watchers.listeners.delete(onSubscribe) && watchers.subscriptions > 0) watchers.subscriptions--;
+    };
   }
 
   cancel(): void {
@@ -40,12 +44,18 @@ export class HandlerWait {
   }
 }
 
-function reportSubscriptions(stream: Observable<unknown>, listeners: Set<() => void>): void {
+function countSubscriptions(stream: Observable<unknown>): Watchers {
+  const watchers: Watchers = { listeners: new Set(), subscriptions: 0 };
   const subscribe = stream.subscribe.bind(stream);
   const value = (...args: [Observer<unknown>]): unknown => {
-    const [oldest] = listeners;
-    if (oldest && listeners.delete(oldest)) oldest();
+    if (++watchers.subscriptions >= watchers.listeners.size) {
+      watchers.subscriptions = 0;
+      for (const listener of watchers.listeners) listener();
+      watchers.listeners.clear();
+    }
     return subscribe(...args);
   };
   Reflect.defineProperty(stream, 'subscribe', { value, configurable: true, writable: true });
+  watchersOf.set(stream, watchers);
+  return watchers;
 }
