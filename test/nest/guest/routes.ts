@@ -26,7 +26,7 @@ import {
   type NestInterceptor,
 } from '@nestjs/common';
 import { Readable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import {
   catchError,
   connectable,
@@ -71,7 +71,7 @@ const Piped = (operator: (source: Observable<unknown>) => Observable<unknown>): 
 
 /** Like the result of `ClientProxy.emit`: it starts at once, and a subscriber that comes a few microtasks late misses it. */
 function emitted(): Observable<string> {
-  const source = defer(async () => Promise.resolve()).pipe(mergeMap(async () => Promise.resolve('sent')));
+  const source = defer(async () => Promise.resolve()).pipe(mergeMap(async () => 'sent'));
   const hot = connectable(source, { connector: () => new Subject(), resetOnDisconnect: false });
   hot.connect();
   return hot;
@@ -187,6 +187,7 @@ export class Others {
 
   @Get('emitsLater')
   async emitsLater(): Promise<Observable<string>> {
+    await nextTurn();
     return emitted();
   }
 

@@ -27,10 +27,10 @@ async function upload(nest: number, place: Kept['place'] = 'async service') {
   const { source, send } = nestStream();
   const [saved, logged] = [[] as unknown[], [] as string[]];
   const warnings = new Warnings({ warn: (line) => logged.push(line) });
-  /** Calls a method whose lock is busy for 100 ms. */
-  const call = (method: (rows: Observable<unknown>) => Promise<unknown>) => {
+  /** Calls a method under a lock, which takes 100 ms if it is busy. */
+  const call = (method: (rows: Observable<unknown>) => Promise<unknown>, isBusy = true) => {
     const kept = new KeptMessages(source, place, warnings);
-    const locked = async (run: () => unknown) => after(100).then(run);
+    const locked = async (run: () => unknown) => (isBusy ? after(100).then(run) : run());
     const result = callWithMessages(kept, { name: 'Imports.upload', locked, method: async () => method(kept.stream) });
     return result as Promise<Observable<unknown>>;
   };
@@ -74,7 +74,7 @@ describe.each([11, 12])('A locked async service on Nest %d', (nest) => {
     call(async () => Promise.reject(new Error('busy'))).catch(() => undefined);
     send(ROWS);
     await pass(1_500);
-    const result = call(async (rows) => after(200, rows));
+    const result = call(async (rows) => after(200, rows), false);
     await pass(300);
     source.drainBuffer();
     save(await result);
