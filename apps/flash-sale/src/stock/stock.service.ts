@@ -8,7 +8,7 @@ import { currentLock, fencedSet, fenceKey, Locked } from 'nestjs-redis-lock';
  */
 const CLAIM_AND_READ = /* lua */ `
 local stock = redis.call('GET', KEYS[1])
-local highest = tonumber(redis.call('GET', KEYS[2]) or 0)
+local highest = tonumber(redis.pcall('GET', KEYS[2]) or 0)
 if stock and highest and highest < tonumber(ARGV[1]) then redis.call('SET', KEYS[2], ARGV[1]) end
 return stock`;
 
