@@ -82,14 +82,14 @@ describe.each([11, 12])('A locked async service on Nest %d', (nest) => {
     expect(saved).toEqual(ROWS);
   });
 
-  test('gets its rows after 1 s if it returns a Subject that already has a subscriber', async () => {
+  test('waits over 1 s with an observed Subject only if Nest still has its buffer', async () => {
     const { send, call, save, saved } = await upload(nest);
     const replies = new Subject();
     replies.subscribe();
     void call(async (rows) => (save(rows), replies));
     send(ROWS);
     await pass(1_110);
-    expect(saved).toEqual(ROWS);
+    expect(saved).toEqual(nest === 11 ? ROWS : []);
   });
 
   test('takes a backlog that is too large for a list of arguments', async () => {
