@@ -8,4 +8,5 @@ export const RELEASES: readonly string[] = [
   '01d251076a5eb5422b5ee1c10739954b0d1b47fc',
   '767d4c2ca46a789264453b36e8568217d7c6f284',
   '11c6efafa904a4e2bc71be4f399049fd0d8f9c61',
+  '7975712523050a376fc18fd3189b5cd28af60b6f',
 ];
