@@ -1,8 +1,9 @@
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Readable } from 'node:stream';
+import { Writable, type Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import multipart from '@fastify/multipart';
 import { describe, expect, test } from '@jest/globals';
@@ -151,6 +152,23 @@ describeWithRedis('@IdempotentHandler, when it identifies a request', () => {
     );
     const server = await fixture.server({ controllers: [route] });
     expect(await expectCompared(server, (last) => new Blob(['x'.repeat(500_000), last]))).toBe('done');
+  });
+
+  test("answers an interceptor's retry of a stalled upload with the response of the client's repeat", async () => {
+    const upload = async (): Promise<TestResponse> => send(server, new Blob(['x'.repeat(1_000_000)]));
+    const route = oneRoute(
+      async (_, request) => {
+        if (route.runs > 1) return 'done';
+        const body = request as unknown as Readable;
+        body.pipe(new Writable({ write: () => undefined }));
+        await once(body, 'pause');
+        throw new Error('the storage stalled');
+      },
+      [piped(retry({ count: 1, delay: upload }))],
+    );
+    const server = await fixture.server({ controllers: [route] });
+    expect(await upload()).toMatchObject({ status: 201, text: 'done' });
+    expect([route.runs, warnings()]).toEqual([2, [expect.stringContaining('BODY_NOT_COMPARED')]]);
   });
 
   test.each([false, true, 'keyValues'] as const)(
