@@ -36,7 +36,7 @@ export class MemoryHolds {
   /** Replaces any earlier hold. */
   put(key: string, hold: StoredHold): void {
     this.remove(key);
-    const timer = time.setTimeout(() => this.find(key), endOf(hold) - leaseNow() + 1);
+    const timer = time.setTimeout(() => this.find(key), Math.max(0, endOf(hold) - leaseNow() + 1));
     timer.unref();
     this.entries.set(key, { ...hold, timer });
   }
