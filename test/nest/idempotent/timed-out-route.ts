@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
-import { RequestTimeoutException, UseGuards, type ExecutionContext } from '@nestjs/common';
+import { RequestTimeoutException, UseGuards, type ExceptionFilter, type ExecutionContext } from '@nestjs/common';
 import { Subject, takeUntil, tap } from 'rxjs';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import type { NestFixture, Platform } from '../support/nest-fixture.js';
@@ -43,12 +43,13 @@ interface FirstRequest {
   middleware?: (response: ServerResponse) => void;
   before?: Step | undefined;
   timeOut: Timeout;
+  filter?: ExceptionFilter;
   after: Step;
 }
 
 /** Lets a request time out. Returns what its retry gets, and how often the handler has run. */
 export async function retryAfterTimeout(fixture: NestFixture, steps: FirstRequest) {
-  const { platform = 'express', middleware, before, timeOut, after } = steps;
+  const { platform = 'express', middleware, before, timeOut, filter, after } = steps;
   const [started, timedOut, timer] = [deferred<ServerResponse>(), deferred(), new Subject<void>()];
   const canActivate = (context: ExecutionContext): boolean => {
     if (route.runs === 0) middleware?.(raw(context.switchToHttp().getResponse<Reply>()));
@@ -65,11 +66,21 @@ export async function retryAfterTimeout(fixture: NestFixture, steps: FirstReques
     return after(reply);
   };
   const route = oneRoute(handler, [UseGuards({ canActivate }), piped(takeUntil(timer.pipe(tap(throw408))))]);
-  const server = await fixture.server({ controllers: [route], platform });
+  const server = await fixture.server({
+    controllers: [route],
+    platform,
+    configure: (app) => filter && app.useGlobalFilters(filter),
+  });
   const first = post(server);
   await timeOut(await started.promise, () => timer.next());
   timedOut.resolve();
-  await first;
+  await Promise.allSettled([first]);
   const { status, json, headers } = await retry(server);
-  return { status, json, location: headers.get('location') ?? undefined, runs: route.runs };
+  return {
+    status,
+    type: headers.get('content-type'),
+    json,
+    location: headers.get('location') ?? undefined,
+    runs: route.runs,
+  };
 }
