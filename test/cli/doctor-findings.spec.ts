@@ -57,10 +57,12 @@ describeWithRedisServer('The doctor reports', () => {
     ]);
   });
 
-  test('how to turn on persistence permanently', async () => {
+  test('how to turn on persistence without losing data', async () => {
     const server = await fixture.ownRedis('--appendonly', 'no');
     const { stdout } = await cli(['doctor', '--url', server.url]);
-    expect(stdout).toMatch(/→ On this server, run CONFIG SET appendonly yes, then CONFIG REWRITE \(or .*redis\.conf/);
+    expect(stdout).toMatch(
+      /→ On every server, replicas too, run CONFIG SET appendonly yes.*aof_rewrite_in_progress:0 and aof_base_size above 0. Only then run CONFIG REWRITE/,
+    );
   });
 
   test('that a restart loses the latest locks', async () => {

@@ -20,7 +20,8 @@ export interface LockClientOptions extends LockClientDefaults {
   connection?: RedisConnectionSource;
   /**
    * Redlock: an odd number of independent Redis servers, at least 3. None of them may be a Cluster or a replica of
-   * another. A lock is held once a majority has granted it.
+   * another. A lock is held once a majority has granted it. Stop all processes to switch to Redlock or change this
+   * list, or a lock can have two holders.
    */
   nodes?: RedisConnectionSource[];
   /**

@@ -95,7 +95,7 @@ describeWithRedisServer('The Redis store', () => {
 
     test('that evicts locks causes a warning', async () => {
       expect(await warningsAt('--maxmemory', '50mb', '--maxmemory-policy', 'allkeys-lru')).toEqual([
-        expect.stringMatching(/maxmemory-policy allkeys-lru.*noeviction/),
+        expect.stringMatching(/maxmemory-policy allkeys-lru.*Move any cache.*noeviction/),
       ]);
     });
 

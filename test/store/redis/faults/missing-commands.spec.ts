@@ -14,7 +14,7 @@ const NO_PUB_SUB =
 
 /** What is sent beside the scripts of the locks, and what the one warning says where it is not to be had. */
 const COMMANDS: Record<string, RegExp | undefined> = {
-  INFO: /^\[EVICTION_UNKNOWN\] This Redis has no INFO \(.+\), so its eviction policy cannot be checked\. .+ maxmemory-policy is noeviction\.$/,
+  INFO: /^\[EVICTION_UNKNOWN\] This Redis has no INFO \(.+\), so its eviction policy cannot be checked\. Move any cache .+ Then set maxmemory-policy noeviction, on replicas too\./,
   SCRIPT: undefined,
   CLIENT: undefined,
   SELECT: undefined,

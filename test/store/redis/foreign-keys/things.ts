@@ -69,8 +69,7 @@ export async function snapshot(redis: Redis, key: string): Promise<object> {
 export function describedBy(error: unknown, key: string): string {
   const text = String(error);
   const isTold = error instanceof LockUnavailableError && !error.retryable;
-  const [, what] =
-    /something else is stored as (.*?); delete it, or choose another (?:key or )?"prefix"/.exec(text) ?? [];
+  const [, what] = /something else is stored as (.*?); delete it(?!.*"prefix")/.exec(text) ?? [];
   return isTold && what?.startsWith(`"${key}" in Redis: `) ? what.slice(`"${key}" in Redis: `.length) : text;
 }
 

@@ -128,6 +128,7 @@ export interface ReplicaOptions {
 export interface LockClientDefaults extends Omit<AccessOptions, 'signal'> {
   /**
    * Starts every key in Redis, and keeps the locks of different applications apart. Letters, digits and `_ . : -`.
+   * Stop all nodes to change it. Stored results and task records stay under the old prefix.
    * @default 'lock'
    */
   prefix?: string;

@@ -108,7 +108,8 @@ export class ScheduleDeclaration {
       'TASK_SCHEDULES_DIFFER',
       `Nodes disagree about the task "${this.name}": ${called} has "${schedule}" here, and ` +
         `${theirs.called ?? 'another node'} has "${theirs.schedule}". Each loses ticks to the other, or runs them a second time. ` +
-        'Give each application its own "prefix" and each task its own name, and set "timeZone".',
+        'Give each task its own name, and set "timeZone". If another application shares this "prefix", keep it here. ' +
+        "Stop all of that application's nodes, and change it there, which loses its stored results and task records.",
       { once: `${this.name} ${schedule}` },
     );
   }

@@ -13,7 +13,7 @@ const MESSAGES = {
   inside: `was released while its database transaction was still open, ${OLD_ROWS}. ${LOCK_FIRST} Or call holdLocksUntilCommit(dataSource), which works wherever the transaction begins.`,
   unawaited: `was released while a database transaction that began under it was still open, ${OLD_ROWS}. Await the commit under the lock. If the transaction doesn't need the lock, start it in locks.detached().`,
   afterRead: `was released after a read, and the database transaction around it then wrote that table, ${OLD_ROWS}. ${LOCK_FIRST} Or call holdLocksUntilCommit(dataSource).`,
-  snapshot: `guards a read from a REPEATABLE READ snapshot that is older than the lock, and that table is then written. If the write depends on that read, it can undo the previous holder's update. ${LOCK_FIRST} Or use READ COMMITTED. Or read with FOR UPDATE and write with update(), since save() reads the row again.`,
+  snapshot: `guards a read from a REPEATABLE READ snapshot that is older than the lock, and that table is then written. If the write depends on that read, it can undo the previous holder's update. ${LOCK_FIRST} Or use READ COMMITTED.`,
   replica: `guards a read from a replica, which can be older than the lock, and that table is then written. If the write depends on that read, read from the primary: in a transaction under the lock, or with createQueryRunner('master').`,
 };
 

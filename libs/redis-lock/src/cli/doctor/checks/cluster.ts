@@ -2,6 +2,12 @@ import { fail, pass, warn, type Check } from '../check.js';
 import { readSlots } from '../cluster-slots.js';
 
 const SLOTS = 16_384;
+const SLOTS_REMEDY =
+  'Run redis-cli --cluster check. If a server lists only itself, rejoin it with CLUSTER MEET and CLUSTER REPLICATE: ' +
+  '--cluster fix there creates a second Cluster. Otherwise run --cluster fix.';
+const NODES_REMEDY =
+  'Restart them, but a crashed master only after its replica, if any, has taken over. To remove a dead server ' +
+  'without slots, run CLUSTER FORGET on all others.';
 
 const slots: Check = {
   name: 'slots',
@@ -9,8 +15,7 @@ const slots: Check = {
   perServer: async (server) => {
     const served = (await readSlots(server)).reduce((sum, { first, last }) => sum + last - first + 1, 0);
     if (served === SLOTS) return pass('All are served');
-    const found = `${SLOTS - served} of ${SLOTS} slots are not served, so their locks are unavailable`;
-    return fail(found, 'Run redis-cli --cluster check, then redis-cli --cluster fix.');
+    return fail(`${SLOTS - served} of ${SLOTS} slots are not served, so their locks are unavailable`, SLOTS_REMEDY);
   },
 };
 
@@ -27,7 +32,7 @@ const nodes: Check = {
       return isFailing ? [`${address.split('@')[0]} (${flags})`] : [];
     });
     if (failing.length === 0) return pass(`All ${lines.length} are connected`);
-    return warn(`Failing: ${failing.join(', ')}`, 'Restart them, or remove them: redis-cli --cluster del-node.');
+    return warn(`Failing: ${failing.join(', ')}`, NODES_REMEDY);
   },
 };
 

@@ -5,11 +5,11 @@ import type { Server } from '../server.js';
 /** How far a replica may be behind, in seconds. Redis' own default for `min-replicas-max-lag`. */
 const MAX_LAG_S = 10;
 
-/** Tells how to change settings permanently: CONFIG SET alone doesn't survive a restart. */
-function configRemedy(...settings: readonly string[]): string {
-  const commands = settings.map((each) => `CONFIG SET ${each}`).join(' and ');
-  return `On this server, run ${commands}, then CONFIG REWRITE (or edit redis.conf) so that the change survives a restart.`;
-}
+const SAVE = "run CONFIG REWRITE (without a config file, change the server's arguments)";
+const TURN_ON_AOF =
+  'On every server, replicas too, run CONFIG SET appendonly yes. Wait until INFO shows aof_rewrite_in_progress:0 and ' +
+  `aof_base_size above 0. Only then ${SAVE}, or Redis restarts empty.`;
+const STAY_DOWN = 'Keep a server that lost its data down for the longest ttl or minHold';
 
 interface Replica {
   readonly name: string;
@@ -39,7 +39,8 @@ const persistence: Check = {
       return warn(
         `${isAppendOnly ? `appendfsync ${sync}` : 'appendonly no'}: a node that restarts without its locks breaks ` +
           'mutual exclusion',
-        `${configRemedy('appendonly yes', 'appendfsync always')} Or restart a crashed node only after the longest ttl.`,
+        `Run CONFIG SET appendfsync always. ${isAppendOnly ? `Then ${SAVE}.` : TURN_ON_AOF} ` +
+          `${STAY_DOWN}. Wait another ttl before stopping the next.`,
       );
     }
     if (isAppendOnly) {
@@ -52,7 +53,7 @@ const persistence: Check = {
         ? 'Persistence is off: a restart loses all locks while their holders are still running'
         : 'Snapshots only: a restart loses the locks acquired since the last one';
     const more = topology === 'redis' ? '' : ', and its replicas lose them too';
-    return warn(found + more, `${configRemedy('appendonly yes')} Or keep a crashed server down for the longest ttl.`);
+    return warn(found + more, `${TURN_ON_AOF} ${STAY_DOWN}: that protects locks, but not stored results.`);
   },
 };
 
@@ -95,7 +96,8 @@ const minReplicas: Check = {
     if (all.length > 0 && (needed === 0 || maxLag === 0)) {
       return warn(
         'A master that is cut off from its replicas still grants locks',
-        'Set min-replicas-to-write 1 and min-replicas-max-lag 10 on every server.',
+        'First give each master two or more replicas, or losing one server will stop all writes. Then set ' +
+          'min-replicas-to-write 1 and min-replicas-max-lag 10 on every server.',
       );
     }
     return pass(needed === 0 ? 'Not needed without replicas' : `min-replicas-to-write ${needed}`);

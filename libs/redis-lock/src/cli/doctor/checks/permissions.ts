@@ -9,6 +9,8 @@ import type { Server } from '../server.js';
 /** How long the scratch counter lasts if it can't be deleted, in ms. */
 const COUNTER_MS = 10_000;
 
+const AND_SAVE = 'on every server, replicas too. Then run ACL SAVE if you have an aclfile, or else CONFIG REWRITE.';
+
 interface Refusal extends RequiredCommand {
   readonly message: string;
 }
@@ -46,11 +48,12 @@ const permissions: Check = {
   perServer: async (server, { prefix }) => {
     const refused = (await findRefusedCommands(server, prefix)).filter(isForbidden);
     if (refused.length === 0) return pass(`User ${server.user} may run all ${REQUIRED_COMMANDS.length} commands`);
+    const grant = (rights: string): string => `Run ACL SETUSER ${server.user} ${rights} ${AND_SAVE}`;
     if (refused.some(isAboutKeys)) {
-      return fail(`User ${server.user} may not use the keys ${prefix}:*`, `ACL SETUSER ${server.user} ~${prefix}:*`);
+      return fail(`User ${server.user} may not use the keys ${prefix}:*`, grant(`~${prefix}:*`));
     }
     const rights = refused.map(({ name }) => `+${name}`).join(' ');
-    return toOutcome(refused, `User ${server.user} may not run`, `ACL SETUSER ${server.user} ${rights}`);
+    return toOutcome(refused, `User ${server.user} may not run`, grant(rights));
   },
 };
 
@@ -108,7 +111,7 @@ const messages: Check = {
     const inbox = new ScratchKeys(server, prefix, 'doctor').inbox('doctor');
     let onMessage!: () => void;
     const message = new Promise<void>((resolve) => (onMessage = resolve));
-    const remedy = `Grant subscribe, publish and the channels &${prefix}:* to user ${server.user}.`;
+    const remedy = `Grant subscribe, publish and the channels &${prefix}:* to user ${server.user} ${AND_SAVE}`;
     try {
       const close = await server.subscribe(inbox, onMessage);
       try {

@@ -40,7 +40,7 @@ const independence: Check = {
   once: async (setup) => {
     const found = await findDependentServers(setup);
     if (found.length > 0) {
-      return fail(found.join('; '), 'Run each node on a separate machine, without replication.');
+      return fail(found.join('; '), 'Use separate machines, without replication. Stop your app to change "nodes".');
     }
     // An empty list proves nothing if a server hides its ID or role, so the check is skipped then.
     for (const server of setup.servers.filter(({ failure }) => !failure)) {

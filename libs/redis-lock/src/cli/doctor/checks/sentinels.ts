@@ -54,8 +54,8 @@ const agreement: Check = {
     if (masters.length > 1) {
       return fail(
         `The Sentinels report ${masters.join(' and ')}: two callers can hold one lock`,
-        'Wait for the failover to finish. If this persists, run SENTINEL RESET so that the Sentinels rediscover ' +
-          'each other.',
+        'Wait for the failover to finish. If this persists, run SENTINEL REMOVE on the Sentinel that is wrong, ' +
+          'then SENTINEL MONITOR with the current master, and restore its settings.',
       );
     }
     if (masters[0] === 'no master') {
@@ -83,8 +83,9 @@ const failoverTime: Check = {
     if (downAfterMs <= ttlMs / 2) return pass(found);
     return warn(
       `${found}: if it crashes, locks with the default ttl of ${durationText(ttlMs)} can expire before the failover ends`,
-      `Run SENTINEL SET ${setup.masterName} down-after-milliseconds 5000 on each Sentinel, or give your locks a ttl ` +
-        `of ${Math.ceil((2 * downAfterMs) / 1_000)}s or more.`,
+      `Run SENTINEL SET ${setup.masterName} down-after-milliseconds 15000 on each Sentinel. A lower value turns ` +
+        'short stalls into failovers, which lose writes. ' +
+        `Or give your locks a ttl of ${Math.ceil((2 * downAfterMs) / 1_000)}s or more.`,
     );
   },
 };

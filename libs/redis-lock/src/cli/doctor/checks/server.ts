@@ -1,4 +1,4 @@
-import { parseEvictionPolicy } from '../../../store/redis/server/server-info.js';
+import { EVICTION_REMEDY, parseEvictionPolicy } from '../../../store/redis/server/server-info.js';
 import { checkServerVersion } from '../../../store/redis/server/version-check.js';
 import { durationText } from '../../output/duration-text.js';
 import { DEFAULTS } from '../../../client/options/option-table.js';
@@ -55,15 +55,11 @@ const eviction: Check = {
     const limit = await server.info('memory', 'maxmemory');
     const policy = await server.info('memory', 'maxmemory_policy');
     if (policy === undefined) {
-      const remedy = "Turn off eviction in your provider's settings, or keep memory from filling up.";
-      return warn('INFO does not report maxmemory_policy: locks may be evicted when memory is full', remedy);
+      return warn('INFO does not report maxmemory_policy: locks may be evicted when memory is full', EVICTION_REMEDY);
     }
     const evicts = parseEvictionPolicy(`maxmemory:${limit}\nmaxmemory_policy:${policy}`);
     if (evicts !== undefined) {
-      return fail(
-        `maxmemory-policy ${evicts}: locks are evicted when memory is full`,
-        'Set maxmemory-policy noeviction.',
-      );
+      return fail(`maxmemory-policy ${evicts}: locks are evicted when memory is full`, EVICTION_REMEDY);
     }
     return pass(limit === '0' ? 'No maxmemory, so nothing is evicted' : 'maxmemory-policy noeviction');
   },

@@ -15,6 +15,11 @@ export function ignoresMinReplicas(info: string): boolean {
   return /^redis_version:6\.2\.[0-6]\b/m.test(info) && /^min_slaves_good_slaves:/m.test(info);
 }
 
+/** The cache goes first, because it would fill a Redis that evicts nothing, and then all writes fail. */
+export const EVICTION_REMEDY =
+  'Move any cache to another server and delete its keys here. Then set maxmemory-policy noeviction, on replicas too. ' +
+  'If your service does not allow that, keep memory from filling up.';
+
 /** How a server evicts keys, including locks, when its memory is full, according to INFO. Undefined if it doesn't. */
 export function parseEvictionPolicy(info: string): string | undefined {
   const policy = /maxmemory_policy:(\S+)/.exec(info)?.[1];

@@ -1,6 +1,6 @@
 import type { Notices } from '../../../shared/warnings.js';
 import type { Ack, Handshake } from './handshake.js';
-import { parseEvictionPolicy, ignoresMinReplicas } from './server-info.js';
+import { EVICTION_REMEDY, parseEvictionPolicy, ignoresMinReplicas } from './server-info.js';
 
 /** The error texts for a lock with `replicas` if a command that it needs is unavailable. */
 export const NO_WAIT = 'this Redis has no WAIT, which "replicas" needs; grant it to this user, or remove "replicas"';
@@ -23,22 +23,20 @@ export function warnAboutServer(
   if (policy) {
     own.warn(
       'EVICTION_ENABLED',
-      `This Redis has maxmemory-policy ${policy}: when its memory is full it evicts locks. Set it to noeviction. ` +
-        'If your service does not allow that, keep the memory from filling up.',
+      `This Redis has maxmemory-policy ${policy}: when its memory is full it evicts locks. ${EVICTION_REMEDY}`,
     );
   }
   if (info !== '' && !/^maxmemory_policy:\S/m.test(info)) {
     common.warn(
       'EVICTION_UNKNOWN',
-      'This Redis does not report its maxmemory-policy, so it may evict locks when its memory is full. Turn off ' +
-        "eviction in your provider's settings, or keep memory from filling up.",
+      'This Redis does not report its maxmemory-policy, so it may evict locks when its memory is full. ' +
+        EVICTION_REMEDY,
     );
   }
   if (noInfo) {
     common.warn(
       'EVICTION_UNKNOWN',
-      `This Redis has no INFO (${noInfo.message.trim()}), so its eviction policy cannot be checked. Make sure ` +
-        'that its maxmemory-policy is noeviction.',
+      `This Redis has no INFO (${noInfo.message.trim()}), so its eviction policy cannot be checked. ` + EVICTION_REMEDY,
     );
     if (acks.includes('quorum')) {
       common.warn(
