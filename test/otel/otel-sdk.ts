@@ -67,7 +67,7 @@ export class OtelSdk {
     );
   }
 
-  /** The number that a metric has for these attributes, over all of its series: of a histogram, how many values. */
+  /** Sums the series of a metric that have these attributes. For a histogram, it sums their counts. */
   async value(name: string, attributes: Attributes = {}): Promise<number | undefined> {
     const points = await this.points(name, attributes);
     const numbers = points.map(({ value }) => (typeof value === 'number' ? value : value.count));

@@ -117,7 +117,7 @@ export function otherSchedulesDue(
   const { record, settings } = state;
   const dueAtBySchedule = new Map<string, number>();
   const latest = latestDeclared(state) ?? { at: 0 };
-  // A node whose job is stopped records the stop once the stored tick has passed.
+  // If this node's job was stopped, it still checks at the stored tick, so that it can record the stop.
   const isOwed = own !== undefined || (hasBeenActive && (latest.nextTick ?? 0) > (settings.stoppedAt ?? 0));
   const dueAt = nextDueAt(latest);
   if (isOwed && latest.schedule && dueAt) dueAtBySchedule.set(latest.schedule, Math.max(now, dueAt));
