@@ -5,6 +5,8 @@ import { expect, test } from '@jest/globals';
 import { links } from '../docs/markdown.js';
 import { readPage } from '../docs/pages.js';
 
+const isScreenshot = (path: string): boolean => path.startsWith('docs/images/');
+
 test('the links in the installed READMEs and within the manual resolve', async () => {
   const args = ['pack', '--dry-run', '--json', '--ignore-scripts'];
   const { stdout } = await promisify(execFile)('npm', args, { cwd: join(import.meta.dirname, '../..') });
@@ -21,5 +23,7 @@ test('the links in the installed READMEs and within the manual resolve', async (
   // Other pages also link to source files, which only a clone has.
   const needed = all.filter(({ page, target }) => page.startsWith('README') || /^docs\/|^[^/]+\.md$/u.test(target));
   expect(needed.length).toBeGreaterThan(100);
-  expect(needed.filter(({ target }) => !files.includes(target))).toEqual([]);
+  // The screenshots would be over a third of the tarball.
+  expect(files.filter(isScreenshot)).toEqual([]);
+  expect(needed.filter(({ target }) => !files.includes(target) && !isScreenshot(target))).toEqual([]);
 }, 120_000);

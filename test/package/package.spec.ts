@@ -189,7 +189,7 @@ describe('The built package', () => {
     /** Each match in a published text file, as `path:line: match`, percent-encoded. */
     async function matchesOf(pattern: RegExp): Promise<string[]> {
       const found: string[] = [];
-      for (const path of files.filter((path) => !path.endsWith('.png'))) {
+      for (const path of files) {
         for (const [index, line] of (await read(path)).split(/\r?\n/).entries()) {
           const [match] = pattern.exec(line) ?? [];
           if (match) found.push(`${path}:${index + 1}: ${encodeURI(match)}`);
