@@ -1,5 +1,5 @@
 # Publishes what a tag `v<version>` names. npm trusts this workflow (trusted publishing): there is no token to keep.
-# That needs a package that exists: see "Before the first release" in CONTRIBUTING.md.
+# That needs a package that exists: see RELEASING.md.
 name: release
 
 on:

@@ -11,7 +11,7 @@ import { describeWithRedisServer, newRedis } from '../support/redis.js';
 
 const root = join(import.meta.dirname, '../..');
 const broken = 'test/docs/broken.md';
-const guides = ['CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'];
+const guides = ['CHANGELOG.md', 'CONTRIBUTING.md', 'RELEASING.md', 'SECURITY.md'];
 const pages = [...documentation, ...guides];
 
 /** What stands below a heading of a page. */

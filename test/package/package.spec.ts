@@ -175,6 +175,7 @@ describe('The built package', () => {
         'LICENSE',
         'README.md',
         'README.zh.md',
+        'RELEASING.md',
         'SECURITY.md',
         'dist/cjs/*.d.ts',
         'dist/cjs/*.js',
