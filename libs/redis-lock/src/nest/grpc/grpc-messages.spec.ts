@@ -119,6 +119,29 @@ test.each<[string, number, (rows: Observable<unknown>) => Promise<unknown>]>([
 });
 
 test.each([
+  [990, 0],
+  [1_010, 1],
+])('a retry %d ms after a failed handler has subscribed gets each row once, with %d warnings', async (ms, warnings) => {
+  const { KeptMessages } = await import('./kept-messages.js');
+  const { source, send } = nestStream();
+  const [saved, warn] = [[] as unknown[], jest.fn()];
+  const kept = new KeptMessages(source, 'interceptor', new Warnings({ warn }));
+  const attempt = (end: 'failed' | 'returned', next?: (row: unknown) => void) => {
+    const report = kept.beginCall('Imports.upload');
+    report('running');
+    kept.stream.subscribe(next);
+    report(end);
+  };
+  send(ROWS);
+  attempt('failed');
+  await pass(ms);
+  attempt('returned', (row) => saved.push(row));
+  await pass(50);
+  expect(saved).toEqual(ROWS);
+  expect(warn).toHaveBeenCalledTimes(warnings);
+});
+
+test.each([
   [30, 1_000],
   [3_000, 3_000],
 ])('on Nest 11, a service with a backlog of %d rows keeps %d of a long stream', async (backlog, kept) => {
