@@ -145,7 +145,9 @@ describeWithRedisServer('Credentials', () => {
     async (reason, wrong) => {
       await rotatePassword([fixture.server], 'first');
       let current = wrong;
-      const client = fixture.client({ commandTimeout: 300, credentials: () => current() as never });
+      // An outage logs only its first reason, so Redis must reply before the connection counts as silent.
+      const commandTimeout = reason === 'WRONGPASS' ? '2s' : 300;
+      const client = fixture.client({ commandTimeout, credentials: () => current() as never });
       await waitFor(() => fixture.warnings.join().includes(reason));
       const said = inspect([await rejection(client.inspect('order')), await client.health()], { depth: 9 });
       expect(said).toContain(reason);
@@ -162,7 +164,7 @@ describeWithRedisServer('Credentials', () => {
       const url = `redis://app:hunter2@127.0.0.1:${server.port}`;
       const client = fixture.client({
         connection: kind === 'a Cluster' ? { cluster: [url] } : url,
-        commandTimeout: 500,
+        commandTimeout: '2s',
       });
       await waitFor(() => fixture.warnings.length > 0);
       const said = inspect([await rejection(client.inspect('order')), fixture.warnings], { depth: 9 });
