@@ -4,7 +4,7 @@
 import { Cleanup, cleanUpOnSignals } from '../scripts/lib/cleanup.mjs';
 import { startRedis } from '../scripts/lib/servers.mjs';
 import { readOptions } from './lib/options.mjs';
-import { setUp } from './lib/setup.mjs';
+import { localBuild, setUp } from './lib/setup.mjs';
 import { stopChildren } from './lib/start-child.mjs';
 
 const cleanup = new Cleanup();
@@ -12,6 +12,8 @@ cleanUpOnSignals(cleanup);
 try {
   const options = readOptions();
   await setUp(options);
+  options.lib = localBuild(options.lib, cleanup);
+  options.baseline &&= localBuild(options.baseline, cleanup);
   // Persistence is off: see startRedis.
   const redis = await startRedis();
   cleanup.add(() => redis.stop());

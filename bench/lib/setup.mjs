@@ -1,4 +1,4 @@
-import { existsSync, statSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { npm, run } from '../../scripts/lib/run.mjs';
 import { findRedisServer } from '../../scripts/lib/servers.mjs';
@@ -11,7 +11,7 @@ import { setUpLibrary } from '../../scripts/setup/build.mjs';
  * @param {Pick<import('./options.mjs').Options, 'ownLib'>} options
  */
 export async function setUp({ ownLib }) {
-  if ((ownLib && !existsSync(join(root, 'node_modules'))) || !findRedisServer()) {
+  if (!existsSync(join(root, 'node_modules')) || !findRedisServer()) {
     say('Setting up …');
     await run(process.execPath, ['scripts/setup/index.mjs']);
   }
@@ -20,6 +20,24 @@ export async function setUp({ ownLib }) {
     await npm(['ci', '--prefix', 'bench', '--no-audit', '--no-fund'], 2);
   }
   if (ownLib) await setUpLibrary();
+}
+
+/**
+ * Copies another build into this checkout for the run, and returns the folder to load it from. In its own folder, it would
+ * find its own Nest and ioredis, or none.
+ *
+ * @param {string} folder
+ * @param {import('../../scripts/lib/cleanup.mjs').Cleanup} cleanup
+ */
+export function localBuild(folder, cleanup) {
+  if (folder === root) return root;
+  // Not in bench/, which has the peers' Redis clients.
+  const copy = mkdtempSync(join(root, '.bench-'));
+  cleanup.add(() => rmSync(copy, { recursive: true, force: true }));
+  writeFileSync(join(copy, '.gitignore'), '*\n');
+  const paths = existsSync(join(folder, 'package.json')) ? ['dist', 'package.json'] : ['dist'];
+  for (const path of paths) cpSync(join(folder, path), join(copy, path), { recursive: true, dereference: true });
+  return copy;
 }
 
 /** Whether the packages are those of the lockfile. */
