@@ -1,7 +1,6 @@
 const OWN = 'nestjs-redis-lock';
 const FASTEST = ['redis-semaphore', '@verrou/core'];
-const IN_README = ['redis-semaphore', '@sesamecare-oss/redlock', 'redlock-universal'];
-const PEERS = [...IN_README, '@verrou/core'];
+const IN_README = ['redis-semaphore', '@sesamecare-oss/redlock', 'redlock-universal', '@verrou/core'];
 const CONTENDED = [OWN, 'baseline', ...IN_README];
 
 /**
@@ -10,17 +9,17 @@ const CONTENDED = [OWN, 'baseline', ...IN_README];
  * @type {Record<string, string[]>}
  */
 export const SHORT_RUN = {
-  single: [OWN, 'floor', ...PEERS],
+  single: [OWN, 'floor', ...IN_README],
   'own-keys-8': [OWN, 'floor', ...FASTEST],
-  'own-keys': [OWN, 'floor', ...PEERS, 'simple-redis-mutex', '@redis-kit/lock'],
+  'own-keys': [OWN, 'floor', ...IN_README, 'simple-redis-mutex', '@redis-kit/lock'],
   distant: [OWN, `${OWN}, background release`, 'floor', ...FASTEST],
   route: [OWN, ...IN_README],
   'route-fastify': [OWN, ...IN_README],
   'plain-route': [OWN, 'redis-semaphore'],
   'plain-route-fastify': [OWN, 'redis-semaphore'],
   'burst-200': [...CONTENDED, 'simple-redis-mutex'],
-  'sustained-200': [...CONTENDED, '@verrou/core'],
-  processes: [...CONTENDED, '@verrou/core'],
+  'sustained-200': CONTENDED,
+  processes: CONTENDED,
   'distant-processes': [OWN, 'baseline', 'redis-semaphore'],
   wake: [...CONTENDED, 'simple-redis-mutex'],
   nodes: [`${OWN}, 5 nodes`, 'a bare majority'],

@@ -63,6 +63,7 @@ describe('the comparison in README.md', () => {
     redlock: '@sesamecare-oss/redlock',
     'redis-semaphore': 'redis-semaphore',
     'redlock-universal': 'redlock-universal',
+    '@verrou/core': '@verrou/core',
   };
   const { head, rows } = table(section('README.md', 'How it compares'));
 
