@@ -64,5 +64,5 @@ export async function runBenchmark({ lib, baseline, isShort, retryMs, quick, onl
   }
   progress.end();
   const minutes = Math.round((performance.now() - started) / 6_000) / 10;
-  return { machine: await machineOf(url), minutes, quick, results, figures: figuresOf(results), doubts };
+  return { machine: await machineOf(url, lib), minutes, quick, results, figures: figuresOf(results), doubts };
 }

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
@@ -8,15 +8,18 @@ import { bench } from './options.mjs';
  * What the figures were measured on and with.
  *
  * @param {string} url
+ * @param {string} lib the library's package folder
  * @returns {Promise<Record<string, string>>}
  */
-export async function machineOf(url) {
+export async function machineOf(url, lib) {
   const redis = new Redis(url);
   const info = await redis.info('server');
   redis.disconnect();
   const { dependencies } = JSON.parse(readFileSync(join(bench, 'package.json'), 'utf8'));
   const [cpu] = cpus();
+  const manifest = join(lib, 'package.json');
   return {
+    library: existsSync(manifest) ? JSON.parse(readFileSync(manifest, 'utf8')).version : '?',
     node: process.versions.node,
     'redis-server': /^redis_version:(\S+)/m.exec(info)?.[1] ?? '?',
     cpu: `${cpus().length} × ${cpu?.model.trim() ?? '?'}`,

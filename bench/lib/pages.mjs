@@ -19,7 +19,10 @@ const STAND_INS = { redlock: '@sesamecare-oss/redlock' };
 export async function writePages({ results, machine }) {
   await rewrite(PAGES, (text) =>
     text
-      .replace(/^> Node \d.*, Redis .*$/m, `> Node ${machine.node}, Redis ${machine['redis-server']}, ${machine.cpu}`)
+      .replace(
+        /^> .*Node \d.*, Redis .*$/m,
+        `> nestjs-redis-lock ${machine.library}, Node ${machine.node}, Redis ${machine['redis-server']}, ${machine.cpu}`,
+      )
       .replace(TABLE, (table) => filled(table, results)),
   );
 }
