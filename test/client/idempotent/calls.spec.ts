@@ -168,17 +168,24 @@ describe('Idempotent calls (timing and commands)', () => {
     fixture.latency = 0;
   });
 
-  test('get their results if the event loop is blocked for longer than wait while their reads are batched', async () => {
-    const locks = fixture.client();
-    await locks.idempotent('pay', () => 1);
-    fixture.latency = 5;
-    const results = await locks.run('batch', async () => {
-      const calls = Promise.all([2, 3].map(async (value) => locks.idempotent('pay', () => value)));
-      await fixture.block(locks, 5_200);
-      return calls;
-    });
-    expect(results).toEqual([1, 1]);
-  });
+  test.each([
+    { wait: 5_000, blockMs: 5_200, latency: 5 },
+    { wait: 1_000, blockMs: 1_200, latency: 5 },
+    { wait: 500, blockMs: 450, latency: 600 },
+  ])(
+    'get their results if the event loop is blocked right after they began: %j',
+    async ({ wait, blockMs, latency }) => {
+      const locks = fixture.client();
+      await locks.idempotent('pay', () => 1);
+      fixture.latency = latency;
+      const results = await locks.run('batch', async () => {
+        const calls = Promise.all([2, 3].map(async (value) => locks.idempotent('pay', () => value, { wait })));
+        await fixture.block(locks, blockMs);
+        return calls;
+      });
+      expect(results).toEqual([1, 1]);
+    },
+  );
 
   test('run once, and return the stored result to later calls of any client without a lock', async () => {
     const [one, other] = [fixture.client(), fixture.client()];

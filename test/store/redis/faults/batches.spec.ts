@@ -50,7 +50,7 @@ describeWithRedisServer('Batches', () => {
     expect(await Promise.all(calls)).toMatchObject(calls.map(() => ACQUIRED));
   });
 
-  test('let the read of a result wait with them, and keep its place', async () => {
+  test('are sent at once ahead of the read of a result, which does not wait', async () => {
     const { store } = fixture;
     await store.answers.read('k');
     const log = await fixture.commandLog();
@@ -58,7 +58,7 @@ describeWithRedisServer('Batches', () => {
     const acquireAll = (...keys: string[]) => keys.map((key) => acquire(store, key, { stillWanted }));
     const replies = await batched<unknown>(store, () => {
       const calls = [...acquireAll('a', 'b'), store.answers.read('k'), ...acquireAll('c', 'd', 'e')];
-      expect(stillWanted).not.toHaveBeenCalled();
+      expect(stillWanted).toHaveBeenCalledTimes(2);
       return calls;
     });
     expect(replies).toMatchObject([ACQUIRED, ACQUIRED, undefined, ACQUIRED, ACQUIRED, ACQUIRED]);

@@ -24,8 +24,6 @@ export interface Batching {
   readonly fence: string | undefined;
   /** Whether the app may block the event loop for longer than a lease. No call may then wait for the next callback. */
   readonly mayBlock: boolean;
-  /** A read that no batch can run. Its calls still wait with the others, in order, to share their packets. */
-  readonly read?: object;
 }
 
 interface Command {
@@ -82,7 +80,7 @@ export class BatchingSender {
 
   add(call: ScriptCall): void {
     const isBusy = this.silence.pending > 0;
-    if (!(isBusy || this.resuming > 1) || !this.mayWait(call)) {
+    if (!(isBusy || this.resuming > 1) || !this.activeBatching?.script.scripts.includes(call.script)) {
       this.flush();
       this.send([call]);
     } else if (this.pending.push(call) >= this.batchSize) this.flush(call);
@@ -105,11 +103,6 @@ export class BatchingSender {
     else this.background.runInAsyncScope(() => this.send(pending));
   }
 
-  private mayWait({ script }: ScriptCall): boolean {
-    const batching = this.activeBatching;
-    return batching !== undefined && (script === batching.read || batching.script.scripts.includes(script));
-  }
-
   private get batchSize(): number {
     return this.resuming === 0 ? BATCH_SIZE : Math.min(BATCH_SIZE, Math.ceil(this.resuming / 2));
   }
@@ -122,8 +115,6 @@ export class BatchingSender {
   private send(all: readonly ScriptCall[], withSource = false): void {
     const batching = this.activeBatching;
     if (!batching && all.length > 1) return all.forEach((call) => this.send([call]));
-    const at = all.length > 1 ? all.findIndex(({ script }) => script === batching?.read) : -1;
-    if (at >= 0) return [all.slice(0, at), all.slice(at, at + 1), all.slice(at + 1)].forEach((part) => this.send(part));
     const calls = all.filter(this.keepIfWanted);
     const first = calls[0];
     if (!first) return;
