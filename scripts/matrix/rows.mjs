@@ -68,7 +68,7 @@ export const appRows = [
     what: 'Nest 10, CommonJS, Jest with ts-jest, ioredis 5',
     esm: false,
     runner: 'jest',
-    reduced: true,
+    reduced: IS_FULL_RUN,
     packages: { ...nest10, ...schedule10, ...terminus10, ...config4, ...metricsPackages, ...ioredis5, ...jest },
   },
   {
@@ -159,7 +159,7 @@ export const scriptRows = [
     name: 'script-git',
     what: 'No Nest, from git with npm, beside TypeORM and BullMQ',
     git: true,
-    reduced: true,
+    reduced: IS_FULL_RUN,
     packages: { ...compiler, typeorm: '1.1.1', bullmq: '6.7.6' },
   },
   { name: 'script-pnpm', what: 'No Nest, from git with pnpm', git: true, pnpm: '10.34.10', packages: compiler },

@@ -7,7 +7,7 @@ import { writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { buildArgv, runCLI } from 'jest';
 import { root } from '../lib/run.mjs';
-import { LONG_SPECS } from './long-specs.mjs';
+import { LONG_SPECS, OMITTED_SPECS } from './long-specs.mjs';
 import { slowestOf, summaryOf } from './summary.mjs';
 
 const OWN = /^--(phase|counts|slowest)=(.+)$/;
@@ -21,8 +21,9 @@ if (args.length === 0) args.push(`--reporters=${fileURLToPath(new URL('progress-
 if (own.phase) args.push(`--selectProjects=${own.phase}`);
 const argv = await buildArgv(args);
 if (argv._.length === 0 && !argv.testPathPatterns && !argv.testNamePattern) {
-  if (given.includes('--long')) argv.testPathPatterns = LONG_SPECS;
-  else argv.testPathIgnorePatterns = [...(argv.testPathIgnorePatterns ?? []), ...LONG_SPECS];
+  const isLong = given.includes('--long');
+  if (isLong) argv.testPathPatterns = LONG_SPECS;
+  argv.testPathIgnorePatterns = [...(argv.testPathIgnorePatterns ?? []), ...(isLong ? OMITTED_SPECS : LONG_SPECS)];
 }
 const { results } = await runCLI(argv, [root]);
 const { counts, text } = summaryOf(results, { noSkips: given.includes('--no-skips') });

@@ -60,6 +60,15 @@ const LONG = [
   'releases',
 ];
 
+/** The long specs that only a full run includes, unless you name them. */
+const FULL_ONLY = [
+  'campaigns/siege/siege',
+  'dashboard/accessibility',
+  'flash-sale/page',
+  'package/api-reference',
+  'scripts/no-skips',
+];
+
 /** The slow specs that sit beside their source, by file name. */
 const LONG_BESIDE_SOURCE = ['coalescer-property', 'schedule-zones'];
 
@@ -80,8 +89,10 @@ export function specsOn(version) {
   ];
 }
 
+const patternOf = (/** @type {string} */ name) => `/test/${name}[./]`;
+
 /** The long suite, as Jest's path patterns. */
-export const LONG_SPECS = [
-  ...LONG.map((name) => `/test/${name}[./]`),
-  ...LONG_BESIDE_SOURCE.map((name) => `/src/.*/${name}[.]`),
-];
+export const LONG_SPECS = [...LONG.map(patternOf), ...LONG_BESIDE_SOURCE.map((name) => `/src/.*/${name}[.]`)];
+
+/** What this run leaves out of the long suite, as Jest's path patterns. */
+export const OMITTED_SPECS = IS_FULL_RUN ? [] : FULL_ONLY.map(patternOf);

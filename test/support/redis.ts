@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { describe } from '@jest/globals';
 import { Redis, type RedisOptions } from 'ioredis';
-import { IS_FULL_RUN } from '../../scripts/lib/full-run.mjs';
 import {
   findFaketime,
   findMariadb,
@@ -38,12 +37,6 @@ export function describeIf(here: boolean, missing: string) {
     if (here) describe(title, tests);
     else describe.skip(`${title} (did not run: no ${missing})`, tests);
   };
-}
-
-/** A `describe` whose tests only `.ci/run --full` runs. */
-export function describeInFullRun(title: string, tests: () => void): void {
-  if (IS_FULL_RUN) describe(title, tests);
-  else describe.skip(`${title} (does not apply: only in a full run)`, tests);
 }
 
 /** A `describe` whose tests use the shared Redis. */
