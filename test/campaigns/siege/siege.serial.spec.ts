@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { isGood, textOf, type Figure } from '../../../scripts/lib/campaign/figures.mjs';
 import { Cleanup } from '../../../scripts/lib/cleanup.mjs';
 import { figuresOf } from '../../../scripts/siege/report.mjs';
@@ -9,7 +9,7 @@ import { CAMPAIGN_SEED } from '../../support/seed.js';
 type Options = Parameters<typeof run>[0];
 type More = Parameters<typeof run>[2];
 
-/** What can be broken, the figure that tells, and what it takes: mixed sales promise nothing, and without a reconciler there is no quiet. */
+/** Each safeguard, the figure that exposes its absence, and the options needed. */
 const BROKEN = [
   ['index', 'users with several orders', {}],
   ['gate', 'promises that were not kept', { mixed: false }],
@@ -31,30 +31,9 @@ async function siege(options: Partial<Options>, more?: More): Promise<Figure[]> 
   }
 }
 
-/** A siege of the whole app, and when it has nothing to do any more but to wait until what was accepted is final. */
-async function siegeOfAll(): Promise<{ figures: Promise<Figure[]> }> {
-  return new Promise((resolve, reject) => {
-    const said = (line: string): void => {
-      if (line.startsWith('All is well again')) resolve({ figures });
-    };
-    const figures = siege({ ms: 8_000, seed: CAMPAIGN_SEED }, { said });
-    figures.catch(reject);
-  });
-}
-
 describeWithMariadb('A short siege', () => {
-  test('detects the broken part of the app, and passes an intact app', async () => {
-    const whole = await siegeOfAll();
-    // Faults that leave nothing behind that one would have to wait for.
-    const only = ['jobs run twice', 'reservations moved twice', 'MariaDB far away'];
-    const found = await Promise.all(
-      BROKEN.map(async ([part, name, more]) => {
-        const figures = await siege({ break: part }, { nodes: 2, only, ...more });
-        return [part, Number(figures.find((figure) => figure.name === name)?.value) > 0] as const;
-      }),
-    );
-    const figures = await whole.figures;
-    expect(Object.fromEntries(found)).toEqual({ index: true, gate: true, reconciler: true });
+  test('passes an intact app', async () => {
+    const figures = await siege({ ms: 8_000, seed: CAMPAIGN_SEED });
     if (!isGood(figures)) throw new Error(textOf(figures));
     expect(isGood(figures)).toBe(true);
   }, 400_000);
@@ -64,9 +43,23 @@ describeWithMariadb('A short siege', () => {
     expect(figures.filter(({ good }) => !good)).toEqual([]);
   }, 400_000);
 
-  test('loses jobs and requests in rolling restarts if nodes refuse locks too early', async () => {
-    const text = textOf(await siege({ restarts: 4, break: 'shutdown' }, { nodes: 2, settlesWithinMs: 0 }));
-    expect(text).toMatch(/^jobs that failed: .*shut/m);
-    expect(text).toMatch(/^accepted requests that got a 5xx: 503 .*LOCK_SHUTDOWN/m);
-  }, 400_000);
+  describe('of a broken app', () => {
+    test('detects the broken part', async () => {
+      // Faults that leave nothing behind that one would have to wait for.
+      const only = ['jobs run twice', 'reservations moved twice', 'MariaDB far away'];
+      const found = await Promise.all(
+        BROKEN.map(async ([part, name, more]) => {
+          const figures = await siege({ break: part }, { nodes: 2, only, ...more });
+          return [part, Number(figures.find((figure) => figure.name === name)?.value) > 0] as const;
+        }),
+      );
+      expect(Object.fromEntries(found)).toEqual({ index: true, gate: true, reconciler: true });
+    }, 400_000);
+
+    test('loses jobs and requests in rolling restarts if nodes refuse locks too early', async () => {
+      const text = textOf(await siege({ restarts: 4, break: 'shutdown' }, { nodes: 2, settlesWithinMs: 0 }));
+      expect(text).toMatch(/^jobs that failed: .*shut/m);
+      expect(text).toMatch(/^accepted requests that got a 5xx: 503 .*LOCK_SHUTDOWN/m);
+    }, 400_000);
+  });
 });
