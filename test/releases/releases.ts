@@ -10,4 +10,5 @@ export const RELEASES: readonly string[] = [
   '11c6efafa904a4e2bc71be4f399049fd0d8f9c61',
   '7975712523050a376fc18fd3189b5cd28af60b6f',
   '6df39a9a7e4535158b4a3595be4bf840d086cc68',
+  'fcdc45bcc5f4d2d331f8783cd903acc855335d41',
 ];
