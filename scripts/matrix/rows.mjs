@@ -14,24 +14,25 @@ import { metricsPackages, oldestPeers } from './promised.mjs';
 /** @typedef {typeof nodeRows[number]} NodeRow */
 
 const ioredis5 = { ioredis: '5.11.1' };
-const ioredis6 = { ioredis: '6.1.0' };
+const ioredis6 = { ioredis: '6.2.0' };
 const common = { 'reflect-metadata': '0.2.2', rxjs: '7.8.2', '@types/node': '24.10.1' };
 
-/** @param {string} nest @param {string} testing @param {string} cli */
-const nest = (nest, testing, cli) => ({
+/** @param {string} nest @param {string} cli */
+const nest = (nest, cli) => ({
   '@nestjs/common': nest,
   '@nestjs/core': nest,
   '@nestjs/platform-express': nest,
-  '@nestjs/testing': testing,
+  '@nestjs/testing': nest,
   '@nestjs/cli': cli,
   ...common,
 });
-const nest10 = { ...nest('10.4.22', '10.4.22', '10.4.9'), typescript: '5.9.3' };
-const nest11 = { ...nest('11.2.12', '11.2.12', '11.0.13'), typescript: '5.9.3' };
-const nest12 = { ...nest('12.5.1', '12.1.3', '12.0.15'), typescript: '6.0.3' };
+const nest10 = { ...nest('10.4.22', '10.4.9'), typescript: '5.9.3' };
+const nest11 = { ...nest('11.2.12', '11.0.13'), typescript: '5.9.3' };
+const core12 = { '@nestjs/common': '12.7.2', '@nestjs/core': '12.7.0' };
+const nest12 = { ...nest('12.6.3', '12.0.15'), ...core12, typescript: '6.0.3' };
 const schedule10 = { '@nestjs/schedule': '4.1.2' };
 const schedule11 = { '@nestjs/schedule': '6.1.3' };
-const schedule12 = { '@nestjs/schedule': '12.0.2' };
+const schedule12 = { '@nestjs/schedule': '12.0.4' };
 const oldestNest = oldestPeers['@nestjs/core'] ?? '';
 const terminus10 = { '@nestjs/terminus': '10.3.0' };
 const terminus11 = { '@nestjs/terminus': '11.1.1' };
@@ -56,7 +57,7 @@ export const appRows = [
     reduced: true,
     packages: {
       ...nest10,
-      ...nest(oldestNest, oldestNest, nest10['@nestjs/cli']),
+      ...nest(oldestNest, nest10['@nestjs/cli']),
       ...schedule10,
       ...jest,
       'sql.js': '1.13.0',
@@ -160,7 +161,7 @@ export const scriptRows = [
     what: 'No Nest, from git with npm, beside TypeORM and BullMQ',
     git: true,
     reduced: IS_FULL_RUN,
-    packages: { ...compiler, typeorm: '1.1.1', bullmq: '6.7.6' },
+    packages: { ...compiler, typeorm: '1.1.4', bullmq: '6.7.6' },
   },
   { name: 'script-pnpm', what: 'No Nest, from git with pnpm', git: true, pnpm: '10.34.10', packages: compiler },
   { name: 'script', what: 'No Nest, from the tarball', reduced: true, packages: compiler },
@@ -203,7 +204,7 @@ export const instrumentedRow = {
 export const bunRow = {
   name: 'bun',
   what: 'Bun, Nest 12: a lock, a task, an election and the watchdog thread',
-  packages: { bun: '1.5.0', '@nestjs/common': '12.5.1', '@nestjs/core': '12.5.1', ...common, ...ioredis5 },
+  packages: { bun: '1.5.0', ...core12, ...common, ...ioredis6 },
 };
 
 /** OpenTelemetry's instrumentation doesn't support Nest 12. */
@@ -218,7 +219,7 @@ export const tracingRow = {
     '@nestjs/platform-fastify': '11.2.8',
     '@nestjs/graphql': '13.4.5',
     graphql: '16.15.0',
-    typeorm: '1.1.1',
+    typeorm: '1.1.4',
     'sql.js': '1.13.0',
     // The SDK accepts no later minor version.
     '@opentelemetry/api': '1.9',
@@ -235,10 +236,9 @@ export const tracingRow = {
 
 /** The packages installed for the type checks: every peer, including the optional ones. */
 export const typesPackages = {
-  '@nestjs/common': '12.5.1',
-  '@nestjs/core': '12.5.1',
+  ...core12,
   ...common,
-  ...ioredis5,
+  ...ioredis6,
   ...terminus12,
-  typeorm: '1.1.1',
+  typeorm: '1.1.4',
 };

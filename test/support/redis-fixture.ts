@@ -125,7 +125,8 @@ export function keptBy(client: LockClient): string[] {
     if (value instanceof Deadlines) look([...(Reflect.get(value, 'lists') as Map<number, object>).values()], path);
     else if (value instanceof Map || value instanceof Set || value instanceof LinkedList)
       collections.push(`${path}: ${value.size}`);
-    else for (const [name, member] of Object.entries(value)) look(member, `${path}.${name}`);
+    else if (!path.endsWith('.redis'))
+      for (const name of Object.getOwnPropertyNames(value)) look(Reflect.get(value, name), `${path}.${name}`);
   };
   look(Reflect.get(client, 'engine'), 'engine');
   // A client has local queues, holds, watched leases, callers and pending releases. Finding fewer collections means

@@ -121,7 +121,9 @@ function parseServerUrl(url: string, source: string, commonOptions: ServerOption
   return {
     ...options,
     ...commonOptions,
-    ...(options.tls && commonOptions.tls ? { tls: { ...options.tls, ...commonOptions.tls } } : {}),
+    ...(options.tls && commonOptions.tls
+      ? { tls: { ...(options.tls as object), ...(commonOptions.tls as object) } }
+      : {}),
   };
 }
 

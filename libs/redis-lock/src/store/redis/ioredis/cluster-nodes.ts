@@ -46,7 +46,7 @@ function toNodeOptions(node: ClusterNode): Omit<RedisOptions, 'tls'> & { tls?: u
   if (!isRedisUrl(text) || text.startsWith('/'))
     throw invalidNodeError('must be redis://host:port, rediss://… or { host, port }');
   const { tls, ...others } = parseRedisUrl(text);
-  return { ...others, tls: tls ? { ...tls } : false };
+  return { ...others, tls: tls ? { ...(tls as object) } : false };
 }
 
 function conflictError(name: string): LockArgumentError {
