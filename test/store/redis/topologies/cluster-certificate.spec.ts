@@ -85,6 +85,17 @@ describeWithTls('A Cluster whose slots name an IP address that its certificate l
   });
 });
 
+test("A Cluster presents a renewed client certificate, and keeps it while the next one can't be read", () => {
+  const get = jest.fn(() => 'old');
+  const tls = clusterTls(Object.defineProperty({}, 'cert', { enumerable: true, get }), []);
+  get.mockReturnValue('new');
+  expect({ ...tls }.cert).toBe('new');
+  get.mockImplementation(() => {
+    throw new Error('ENOENT');
+  });
+  expect({ ...tls }.cert).toBe('new');
+});
+
 describe('The certificate of a server in a Cluster that was given as shop.example', () => {
   test.each([
     ['10.0.0.1', 'DNS:shop.example', true],

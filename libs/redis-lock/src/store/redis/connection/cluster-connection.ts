@@ -1,4 +1,4 @@
-import type { Cluster, Redis } from 'ioredis';
+import type { Redis } from 'ioredis';
 import type { Notices } from '../../../shared/warnings.js';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { runInBackground } from '../../../shared/async-context.js';
@@ -9,21 +9,16 @@ import { scratchKey, tokenCounterKey } from '../physical-key.js';
 import { parseRedirection, type Redirection } from './redirection.js';
 import { RedisConnection, type LockServer, type SendTo } from './redis-connection.js';
 import { isDisconnectNoise, noClusterNodeError } from '../errors/redis-errors.js';
-import { closeCluster, openCluster, openRedis, type RedisClusterSource } from '../ioredis/open-connection.js';
+import { openRedis, type RedisClusterSource } from '../ioredis/open-connection.js';
 import type { Script } from '../scripts/script.js';
 import type { Servers } from './servers.js';
 import { oneSlotPerMaster, slotOf, tagOf } from './hash-slots.js';
+import { SlotDiscovery } from './slot-discovery.js';
 import { time } from '../../../shared/time.js';
-
-/** The error of ioredis when no node returns the slots, with the error of the last node that it tried. */
-type ClusterError = Error & { readonly lastNodeError?: Error };
 
 export interface ClusterConnectionOptions extends Omit<ServerLinkOptions, 'source' | 'onBroken'> {
   readonly source: RedisClusterSource;
 }
-
-/** How often to refresh the slot table when nothing indicates a change, in ms. */
-const SLOTS_REFRESH_MS = 5_000;
 
 /** The pause between two attempts while a slot is moving or isn't served, in ms. */
 const RETRY_MS = 50;
@@ -39,34 +34,35 @@ const PAUSE_FROM_ATTEMPT = 3;
  */
 export class ClusterConnection implements Servers {
   readonly isSingleServer = false;
-  private readonly cluster: Cluster;
+  private readonly discovery: SlotDiscovery;
   private readonly nodes = new Map<string, RedisConnection>();
   /** The MOVED redirections received since the slot table was last refreshed. */
   private readonly moved = new Map<number, string>();
   /** Nodes that are receiving a slot. A new node has none until then, so it isn't in the table. */
   private readonly importing = new Set<string>();
+  /** The address of each connection from {@link openInbox}. */
+  private readonly inboxes = new Map<Redis, string>();
   private retiredGenerations = 0;
   private closed = false;
   private readonly outage: Outage;
-  private readonly refreshing: NodeJS.Timeout;
 
   /** @throws LockArgumentError if the source is invalid. */
   constructor(private readonly options: ClusterConnectionOptions) {
-    const { source, commandTimeoutMs, warnings } = options;
     this.outage = new Outage({
-      warnings,
+      warnings: options.warnings,
       startMessage: 'The Cluster is unreachable, so locks cannot be acquired until it is back',
       endMessage: 'The Cluster is back.',
     });
-    this.cluster = openCluster(source, commandTimeoutMs, options.login);
-    // ioredis documents neither this event nor `slots`.
-    this.cluster.on('refresh', () => this.onSlotsChanged());
-    this.cluster.on('error', (error: ClusterError) => this.onClusterError(error));
-    this.refreshing = time.setInterval(() => this.refresh(), SLOTS_REFRESH_MS).unref();
+    this.discovery = new SlotDiscovery({
+      ...options,
+      isMasterDown: () => this.lockServers().some(({ server }) => !server.isReady),
+      onSlots: () => this.onSlotsChanged(),
+      onFailure: (node, reason) => this.onDiscoveryFailed(node, reason),
+    });
   }
 
   get database(): number {
-    return Number(this.cluster.options.redisOptions?.db ?? 0);
+    return Number(this.discovery.clusterOptions.redisOptions?.db ?? 0);
   }
 
   get generation(): number {
@@ -77,7 +73,7 @@ export class ClusterConnection implements Servers {
 
   serverFor(lock: string): RedisConnection | undefined {
     const slot = this.slotOf(lock);
-    const address = this.moved.get(slot) ?? this.slots[slot]?.[0];
+    const address = this.moved.get(slot) ?? this.discovery.slots[slot]?.[0];
     if (address === undefined || this.closed) return undefined;
     return this.connectionTo(address);
   }
@@ -87,7 +83,7 @@ export class ClusterConnection implements Servers {
   }
 
   lockServers(): readonly LockServer[] {
-    const masters = this.closed ? [] : [...oneSlotPerMaster(this.slots).keys()];
+    const masters = this.closed ? [] : [...oneSlotPerMaster(this.discovery.slots).keys()];
     return masters.map((name) => ({ name, server: this.connectionTo(name) }));
   }
 
@@ -99,7 +95,7 @@ export class ClusterConnection implements Servers {
       if (node?.isReady) return;
       if (this.closed) throw this.unreachableError(name);
       // Refresh before checking the time: it opens the connections, without which a late caller never gets a reason.
-      this.refresh();
+      this.discovery.refresh();
       const left = TIMEOUT_FRACTION * withinMs - (time.now() - since);
       if (left <= 0 && node && !reason) return node.untilReady(name, 0);
       if (left <= 0) throw reason ?? this.unreachableError(name, withinMs);
@@ -145,7 +141,7 @@ export class ClusterConnection implements Servers {
           askTarget = this.connectionTo(this.applyNatMap(address));
         } else {
           if (kind === 'MOVED' && address) this.moved.set(this.slotOf(lock), this.applyNatMap(address));
-          this.refresh();
+          this.discovery.refresh();
         }
         if (!address || attempt >= PAUSE_FROM_ATTEMPT) await time.pause(RETRY_MS * (0.5 + time.random()));
       }
@@ -162,24 +158,16 @@ export class ClusterConnection implements Servers {
   openInbox(): Redis | undefined {
     const addresses = [...this.nodes.keys()];
     const address = addresses[Math.floor(time.random() * addresses.length)];
-    return address === undefined
-      ? undefined
-      : openRedis(this.optionsOf(address), this.options.commandTimeoutMs, false, this.options.login);
+    if (address === undefined) return undefined;
+    const inbox = openRedis(this.optionsOf(address), this.options.commandTimeoutMs, false, this.options.login);
+    this.inboxes.set(inbox, address);
+    return inbox.once('end', () => this.inboxes.delete(inbox));
   }
 
   async close(): Promise<void> {
     this.closed = true;
-    time.clearInterval(this.refreshing);
     this.outage.stop();
-    await Promise.all([
-      closeCluster(this.cluster, this.options.commandTimeoutMs),
-      ...[...this.nodes.values()].map(async (node) => node.close()),
-    ]);
-  }
-
-  /** The addresses of each slot's nodes, the master first. Empty until the first refresh. */
-  private get slots(): Cluster['slots'] {
-    return Array.isArray(this.cluster.slots) ? this.cluster.slots : [];
+    await Promise.all([this.discovery.close(), ...[...this.nodes.values()].map(async (node) => node.close())]);
   }
 
   /** Servers differ only in how they hash a name with several `}`. */
@@ -194,9 +182,9 @@ export class ClusterConnection implements Servers {
     const warnings: Notices = {
       warn: (code, message) => this.options.warnings.warn(code, `Cluster node ${address}: ${message}`),
     };
-    const onBroken = (): void => this.refresh();
+    const onBroken = (): void => this.discovery.refresh();
     const options = { ...this.options, source: this.optionsOf(address), warnings, isOneOfMany: true, onBroken };
-    const ownSlot = (): number => oneSlotPerMaster(this.slots).get(address) ?? 0;
+    const ownSlot = (): number => oneSlotPerMaster(this.discovery.slots).get(address) ?? 0;
     const { prefix = 'lock' } = options;
     const pingKeys = (): string[] => [scratchKey(prefix, tagOf(ownSlot())), tokenCounterKey(prefix)];
     const node = runInBackground(() => new RedisConnection({ ...options, ownSlot, pingKeys }));
@@ -206,28 +194,24 @@ export class ClusterConnection implements Servers {
 
   private optionsOf(address: string): object {
     const end = address.lastIndexOf(':');
-    const { redisOptions } = this.cluster.options;
+    const { redisOptions } = this.discovery.clusterOptions;
     return { ...redisOptions, host: address.slice(0, end), port: Number(address.slice(end + 1)) };
   }
 
   /** Returns the address at which this process reaches a node, which may announce a different one. */
   private applyNatMap(address: string): string {
-    const { natMap } = this.cluster.options;
+    const { natMap } = this.discovery.clusterOptions;
     const mapped = typeof natMap === 'function' ? natMap(address) : natMap?.[address];
     return mapped ? `${mapped.host}:${mapped.port}` : address;
   }
 
-  private refresh(): void {
-    if (!this.closed) runInBackground(() => this.cluster.refreshSlotsCache());
-  }
-
   /** Connects to every master in the slot table, and retires the other nodes unless they are receiving a slot. */
   private onSlotsChanged(): void {
-    if (this.closed) return;
     this.moved.clear();
-    if (this.slots.length === 0) return this.outage.report(new Error(`no slots are assigned yet; ${CHECK_REMEDY}`));
+    if (this.discovery.slots.length === 0)
+      return this.outage.report(new Error(`no slots are assigned yet; ${CHECK_REMEDY}`));
     this.outage.end();
-    const masters = new Set(this.slots.map((addresses) => addresses?.[0]));
+    const masters = new Set(this.discovery.slots.map((addresses) => addresses?.[0]));
     for (const address of masters) {
       if (address === undefined) continue;
       this.importing.delete(address);
@@ -238,6 +222,8 @@ export class ClusterConnection implements Servers {
       this.nodes.delete(address);
       this.retiredGenerations += node.generation + 1;
       void node.retire();
+      // A node that leaves the Cluster keeps its subscribers, but gets no more messages.
+      for (const [inbox, at] of this.inboxes) if (at === address) inbox.disconnect();
     }
   }
 
@@ -245,20 +231,18 @@ export class ClusterConnection implements Servers {
     if (this.closed)
       return new LockUnavailableError(name, 'the client was closed', { mayHaveRun: false, retryable: false });
     // The slot table is known, but no node serves this slot.
-    const unserved = this.slots.length > 0 ? new Error(`no node serves this key's slot; ${CHECK_REMEDY}`) : undefined;
+    const unserved =
+      this.discovery.slots.length > 0 ? new Error(`no node serves this key's slot; ${CHECK_REMEDY}`) : undefined;
     const { login, commandTimeoutMs } = this.options;
     const noLogin = isOverdue(waitedMs, commandTimeoutMs) ? login?.pendingReason : undefined;
     return noClusterNodeError(name, noLogin ?? this.outage.reason ?? unserved);
   }
 
-  /** ioredis reports that every node failed, but gives a reason only if a node replied. */
-  private onClusterError({ lastNodeError }: ClusterError): void {
-    const [node] = this.cluster.nodes();
+  private onDiscoveryFailed(node: Redis | undefined, reason: Error | undefined): void {
     if (!node || this.options.login?.pendingReason) return;
-    if (lastNodeError?.message === 'timeout') this.outage.investigate(node, silentServerError(node));
-    else if (!lastNodeError || isDisconnectNoise(lastNodeError))
-      this.outage.investigate(node, closedWithoutReplyError(node));
-    else this.outage.report(lastNodeError);
+    if (reason?.message === 'timeout') this.outage.investigate(node, silentServerError(node));
+    else if (!reason || isDisconnectNoise(reason)) this.outage.investigate(node, closedWithoutReplyError(node));
+    else this.outage.report(reason);
   }
 }
 

@@ -14,12 +14,28 @@ export function clusterTls(
   const tls = typeof given === 'string' ? ({ profile: given } as ConnectionOptions) : given;
   if (!tls || tls.servername || tls.checkServerIdentity) return tls;
   const names = hosts.filter((host) => !isIP(host));
-  return {
-    ...tls,
+  const ours: ConnectionOptions = {
     checkServerIdentity: (host, certificate) => {
       const mismatch = checkServerIdentity(host, certificate);
       if (!mismatch || !isIP(host)) return mismatch;
       return names.some((name) => !checkServerIdentity(name, certificate)) ? undefined : mismatch;
     },
+  };
+  // ioredis reads these for each connection, so a copy would miss a renewed certificate.
+  for (const name of Object.keys(tls) as (keyof ConnectionOptions)[]) {
+    if (!(name in ours)) Object.defineProperty(ours, name, { enumerable: true, get: latestOf(tls, name) });
+  }
+  return ours;
+}
+
+/** Keeps the last value while a getter throws, say for a missing file: ioredis would never connect again. */
+function latestOf(tls: ConnectionOptions, name: keyof ConnectionOptions): () => unknown {
+  let value = tls[name];
+  return () => {
+    try {
+      return (value = tls[name]);
+    } catch {
+      return value;
+    }
   };
 }

@@ -1,0 +1,58 @@
+import { expect, jest, test } from '@jest/globals';
+import type { ClusterOptions } from 'ioredis';
+import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/connection/cluster-connection.js';
+import { ask } from '../../../../scripts/lib/topologies/ask.mjs';
+import { LockFixture } from '../../../support/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/redis.js';
+import { waitFor } from '../../../support/wait-for.js';
+
+describeWithRedisServer('A Cluster whose server changes its address', () => {
+  const fixture = LockFixture.use();
+
+  /** A Cluster of one server, which is given by name, but known by the address of a proxy until `move()`. */
+  async function connect() {
+    const server = await fixture.ownRedis('--cluster-enabled', 'yes', '--cluster-announce-ip', '127.0.0.1');
+    await ask(server, 'CLUSTER', 'ADDSLOTS', ...Array.from({ length: 16_384 }, (_, slot) => slot));
+    const proxy = await fixture.proxy(server.port);
+    const address = `127.0.0.1:${server.port}`;
+    const natMap = { [address]: { host: '127.0.0.1', port: proxy.port } };
+    const dnsLookup = jest.fn<NonNullable<ClusterOptions['dnsLookup']>>((_, done) => done(null, '127.0.0.1'));
+    const warn = jest.fn();
+    const connection = new ClusterConnection({
+      source: { cluster: [{ host: 'redis.invalid', port: server.port }], options: { natMap, dnsLookup } },
+      commandTimeoutMs: 10_000,
+      scripts: [],
+      warnings: { warn },
+    });
+    fixture.closeLater(async () => connection.close());
+    await connection.untilReady('order', 20_000, 'order');
+    return { server, proxy, address, connection, dnsLookup, warn, move: () => delete natMap[address] };
+  }
+
+  test('returns to the given name when no known address replies', async () => {
+    const { proxy, address, connection, move } = await connect();
+    proxy.close();
+    move();
+    await waitFor(() => !connection.serverFor('order')?.isReady);
+    await connection.untilReady('order', 20_000, 'order');
+    expect(connection.lockServers().map(({ name }) => name)).toEqual([address]);
+  });
+
+  test('ends a subscription at an address that is no longer a master', async () => {
+    const { connection, move } = await connect();
+    const inbox = connection.openInbox();
+    fixture.closeLater(() => inbox?.disconnect());
+    await waitFor(() => inbox?.status === 'ready');
+    move();
+    expect(await waitFor(() => inbox?.status === 'end')).toBe(true);
+  });
+
+  test('neither starts over nor warns if only new connections fail', async () => {
+    const { server, dnsLookup, warn } = await connect();
+    const admin = fixture.userClient({ enableReadyCheck: false }, server.url);
+    await admin.config('SET', 'maxclients', 1);
+    await waitFor(async () => /rejected_connections:[2-9]/.test(await admin.info('stats')));
+    expect(dnsLookup).toHaveBeenCalledTimes(1);
+    expect(warn).not.toHaveBeenCalled();
+  });
+});
