@@ -67,6 +67,20 @@ describeWithRedisServer('A connection through a Sentinel', () => {
     expect(await port).toBe(replica.port);
   });
 
+  test("asks again if a failover overtakes the Sentinel's reply", async () => {
+    const { group, sentinel, replica, proxy, connection, listening } = await start();
+    const redis = await open(connection);
+    const port = nextPort(redis);
+    await listening();
+    proxy.hold('answers');
+    redis.disconnect(true);
+    await waitFor(() => proxy.count('answers') > 0);
+    await group.failOver();
+    await waitFor(async () => String(await askPatiently(sentinel, 'INFO')).includes(`:${replica.port},`));
+    proxy.release('answers');
+    expect(await port).toBe(replica.port);
+  });
+
   test("reconnects by the user's strategy, and follows a failover if only +switch-master is allowed", async () => {
     const { group, sentinel, replica, connection, listening } = await start();
     await askPatiently(sentinel, 'ACL', 'SETUSER', 'default', 'resetchannels', '&+switch-master');

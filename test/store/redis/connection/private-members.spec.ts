@@ -5,7 +5,8 @@ import * as ioredis5 from 'ioredis';
 import * as ioredis6 from 'ioredis6';
 import { socketOf } from '../../../../libs/redis-lock/src/store/redis/connection/redis-socket.js';
 import { openCluster, openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
-import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
+import { sentinelConnectorOf } from '../../../../libs/redis-lock/src/store/redis/ioredis/sentinel-connector.js';
+import { startCluster, startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 
@@ -17,7 +18,7 @@ describeWithRedisServer('The undocumented members that the library uses', () => 
   describe.each([
     [5, ioredis5],
     [6, ioredis6 as unknown as typeof ioredis5],
-  ])('are in ioredis %d', (_, { Redis, Cluster, SentinelConnector }) => {
+  ])('are in ioredis %d', (_, { Redis, Cluster, AbstractConnector }) => {
     test('for a connection', async () => {
       const redis = openRedis(new Redis(fixture.server.url, { lazyConnect: true }), 10_000);
       fixture.closeLater(() => redis.disconnect());
@@ -31,10 +32,15 @@ describeWithRedisServer('The undocumented members that the library uses', () => 
       await expect(redis.select(1_000_000)).rejects.toMatchObject({ name: 'ReplyError', command: { name: 'select' } });
     });
 
-    test('for Sentinels', () => {
-      const options = { sentinels: [{ host: '127.0.0.1', port: fixture.server.port }], name: 'locks' };
-      const members = { check: method, resolve: method, connectToSentinel: method, connecting: false, options };
-      expect(new SentinelConnector(options)).toMatchObject(members);
+    test('for Sentinels', async () => {
+      const group = await startSentinelGroup({ replicas: 1, sentinels: 1 });
+      fixture.closeLater(group.stop);
+      const redis = openRedis(new Redis({ ...group.connection, lazyConnect: true }), 10_000);
+      fixture.closeLater(() => redis.disconnect());
+      const check = jest.spyOn(sentinelConnectorOf(redis)!, 'check');
+      await once(redis, 'ready');
+      expect(check.mock.calls).toEqual([[{ role: 'master' }]]);
+      expect(AbstractConnector.prototype).toMatchObject({ check: method, disconnect: method });
     });
 
     test('for a Cluster', async () => {

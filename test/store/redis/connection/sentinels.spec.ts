@@ -4,7 +4,8 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
-import { SENTINEL_DOWN } from '../../../../libs/redis-lock/src/store/redis/ioredis/sentinel-connector.js';
+import { SENTINEL_DOWN } from '../../../../libs/redis-lock/src/store/redis/ioredis/sentinel-errors.js';
+import { Network } from '../../../../scripts/lib/network.mjs';
 import { askPatiently } from '../../../../scripts/lib/topologies/ask.mjs';
 import { startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
@@ -115,13 +116,27 @@ describeWithRedisServer('Sentinels that do not reply', () => {
       const sentinels = [...group.connection.sentinels, { host: '127.0.0.1', port: NOBODY }];
       const redis = openRedis({ ...group.connection, sentinels }, 10_000);
       fixture.closeLater(() => redis.disconnect());
-      const { clients } = Reflect.get(redis, 'connector') as { clients: Set<unknown> };
+      const { clients } = (Reflect.get(redis, 'connector') as { listener: { clients: Set<unknown> } }).listener;
       for (let round = 0; round < 3; round++) {
         if (round > 0) redis.stream.destroy();
         await Promise.all([once(redis, 'ready'), once(redis, SENTINEL_DOWN)]);
       }
       await waitFor(() => clients.size <= sentinels.length);
       expect(redis.status).toBe('ready');
+    });
+
+    test('has named the master, it is asked first again', async () => {
+      const proxy = await Network.to(group.sentinels[0]!.port);
+      fixture.closeLater(() => proxy.close());
+      const { sentinels } = sentinelsAt(NOBODY, proxy.port);
+      const redis = openRedis({ ...group.connection, sentinels, sentinelMaxConnections: 0 }, 10_000);
+      fixture.closeLater(() => redis.disconnect());
+      await once(redis, 'ready');
+      const [answers, onDown] = [proxy.passed('answers'), jest.fn()];
+      redis.on(SENTINEL_DOWN, onDown).stream.destroy();
+      await once(redis, 'ready');
+      expect(proxy.passed('answers')).toBeGreaterThan(answers);
+      expect(onDown).not.toHaveBeenCalled();
     });
 
     test('hangs, the next one is tried, and one warning names it', async () => {

@@ -1,15 +1,16 @@
 import { EventEmitter } from 'node:events';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { Redis, type RedisOptions } from 'ioredis';
+import type { Redis, RedisOptions } from 'ioredis';
+import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
-import { listenerOptions, listenForFailovers } from './failover-listener.js';
+import { FailoverListener, listenerOptions } from './failover-listener.js';
 
 describe('A listener for failovers', () => {
   beforeEach(() => void jest.useFakeTimers());
   afterEach(() => void jest.useRealTimers());
 
   test.each<[string, RedisOptions['retryStrategy'], unknown]>([
-    ['the default of ioredis 5', new Redis({ lazyConnect: true }).options.sentinelReconnectStrategy, 1_500],
+    ['the default of ioredis 5', new Redis5({ lazyConnect: true }).options.sentinelReconnectStrategy, 1_500],
     ['the default of ioredis 6', new Redis6({ lazyConnect: true }).options.sentinelReconnectStrategy, 1_500],
     ["the user's minute", () => 60_000, 60_000],
     [
@@ -27,13 +28,13 @@ describe('A listener for failovers', () => {
       60_000,
     ],
     ['no strategy', null, undefined],
-  ])('reconnects with %s', (_, retryStrategy, ms) => {
-    expect(listenerOptions({ retryStrategy }).retryStrategy?.(3)).toBe(ms);
+  ])('reconnects with %s', (_, sentinelReconnectStrategy, ms) => {
+    expect(listenerOptions({ sentinelReconnectStrategy } as RedisOptions).retryStrategy?.(3)).toBe(ms);
   });
 
   /** A client whose Sentinel reports these epochs in turn. Undefined stands for an error. */
-  function listener(epochs: (string | undefined)[]) {
-    const client = Object.assign(new EventEmitter(), {
+  function clientWith(epochs: (string | undefined)[]) {
+    return Object.assign(new EventEmitter(), {
       announced: 0,
       call: async () => [
         'name',
@@ -44,8 +45,16 @@ describe('A listener for failovers', () => {
       disconnect: jest.fn(),
       subscribe: async () => 1,
     });
-    client.on('message', (channel) => channel === '+switch-master' && client.announced++);
-    listenForFailovers(client as unknown as Redis, 'locks');
+  }
+
+  function listener(epochs: (string | undefined)[]) {
+    const client = clientWith(epochs);
+    new FailoverListener(
+      'locks',
+      () => client as unknown as Redis,
+      () => client.announced++,
+    ).listenTo([{}]);
+    client.emit('ready');
     return client;
   }
 
@@ -87,5 +96,29 @@ describe('A listener for failovers', () => {
     client.emit('message', '+promoted-slave', `slave b:1 b 1 @ ${name} a 1`);
     await jest.advanceTimersByTimeAsync(ms);
     expect(client.announced).toBe(announced);
+  });
+
+  test.each([
+    ['locks', 1],
+    ['locks2', 0],
+  ])('after a switch in the group %s, has announced %d failovers', (name, announced) => {
+    const client = listener(['0']);
+    client.emit('message', '+switch-master', `${name} a 1 b 1`);
+    expect(client.announced).toBe(announced);
+  });
+
+  test.each(['ready', 'close'])("listens through the previous client until the next one's %s event", async (event) => {
+    const [previous, next, onFailover] = [clientWith(['0']), clientWith(['0']), jest.fn()];
+    const failovers = new FailoverListener(
+      'locks',
+      ({ port }) => [previous, next][port!] as unknown as Redis,
+      onFailover,
+    );
+    for (const port of [0, 1]) failovers.listenTo([{ port }]);
+    previous.emit('message', '+switch-master', 'locks a 1 b 1');
+    previous.emit('message', '+promoted-slave', 'slave b:1 b 1 @ locks a 1');
+    next.emit(event);
+    await jest.advanceTimersByTimeAsync(250);
+    expect([onFailover, previous.disconnect, next.disconnect].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 0]);
   });
 });

@@ -1,5 +1,6 @@
 import type { Redis, RedisOptions } from 'ioredis';
 import { time } from '../../../shared/time.js';
+import type { Address } from './sentinel-list.js';
 
 const SWITCHED = '+switch-master';
 const PROMOTED = '+promoted-slave';
@@ -13,8 +14,8 @@ const RECONNECT_MS = { ours: 1_500, ioredis: 60_000 };
 /** Sentinels share their state every 2 s, so an epoch that is still lower after this many reconnects has been reset. */
 const MAX_TIMES_BEHIND = 2;
 
-/** The options of a client that listens for failovers, given those that ioredis would use. */
-export function listenerOptions({ retryStrategy, ...options }: RedisOptions): RedisOptions {
+/** The options of a client that listens for failovers, given those of the connection. */
+export function listenerOptions({ sentinelReconnectStrategy: retryStrategy }: RedisOptions): RedisOptions {
   // The user's client may come from another copy of ioredis, so its default is recognized by shape and value.
   const mayBeDefault = retryStrategy?.length === 0 && retryStrategy.prototype !== undefined;
   const sooner = (times: number): number | null | void => {
@@ -22,7 +23,6 @@ export function listenerOptions({ retryStrategy, ...options }: RedisOptions): Re
     return ms === RECONNECT_MS.ioredis ? RECONNECT_MS.ours : ms;
   };
   return {
-    ...options,
     retryStrategy: mayBeDefault ? sooner : retryStrategy,
     // ioredis would leave a failed resubscription unhandled, which ends the process.
     autoResubscribe: false,
@@ -32,38 +32,58 @@ export function listenerOptions({ retryStrategy, ...options }: RedisOptions): Re
 }
 
 /**
- * Tells ioredis of a failover whose announcement was missed or is late. After a manual failover, the old master grants
- * locks for about 10 s more.
- * @param client the client through which ioredis is about to listen to one Sentinel.
+ * Reports each failover of one master, maybe more than once, and also if its announcement is missed or late. After a
+ * manual failover, the old master grants locks for about 10 s more.
  */
-export function listenForFailovers(client: Redis, masterName: string): void {
-  // ioredis then asks for the master again, unless it already has.
-  const announce = (): void => void client.emit('message', SWITCHED, '');
-  let knownEpoch: number | undefined;
-  let timesBehind = 0;
-  let isOurDelay = false;
-  client.on('reconnecting', (ms: number) => (isOurDelay = ms === RECONNECT_MS.ours));
-  const catchUp = async (): Promise<void> => {
-    const fields = (await client.call('sentinel', 'master', masterName)) as string[];
-    // Each failover raises the epoch. Another address proves nothing: the Sentinel may have come back with old state.
-    const epoch = Number(fields[fields.indexOf('config-epoch') + 1]);
-    knownEpoch ??= epoch;
-    // Such a Sentinel announces a switch as it catches up, when others may still name the old master. Listen later,
-    // unless the user's strategy decides when.
-    if (epoch < knownEpoch && isOurDelay && ++timesBehind <= MAX_TIMES_BEHIND) return client.disconnect(true);
-    if (epoch > knownEpoch) announce();
-    [knownEpoch, timesBehind] = [epoch, 0];
-  };
-  const askForEpoch = (): void => void catchUp().catch(() => undefined);
-  // The question goes first on each connection, because a subscriber can't ask.
-  askForEpoch();
-  client.once('reconnecting', () => client.prependListener('ready', askForEpoch));
-  client.on('ready', () => {
-    // One command each, because an ACL may allow only the first channel.
-    for (const channel of [SWITCHED, PROMOTED]) client.subscribe(channel).catch(() => undefined);
-  });
-  // The Sentinel that leads a failover announces it only after waiting for all replicas, also for retired ones.
-  client.on('message', (channel: string, text: string) => {
-    if (channel === PROMOTED && text.includes(` @ ${masterName} `)) time.setTimeout(announce, SPREAD_MS).unref();
-  });
+export class FailoverListener {
+  readonly clients = new Set<Redis>();
+
+  constructor(
+    private readonly masterName: string,
+    private readonly open: (sentinel: Address) => Redis,
+    private readonly onFailover: (newMaster: string | undefined, sentinel: Address) => void,
+  ) {}
+
+  /** Opens a client for each Sentinel. The previous ones stay until the first of the list listens or fails. */
+  listenTo(sentinels: Address[]): void {
+    const previous = [...this.clients];
+    for (const each of sentinels) this.listen(each, () => each === sentinels[0] && this.close(previous.splice(0)));
+  }
+
+  close(clients: Iterable<Redis> = this.clients): void {
+    for (const client of clients) if (this.clients.delete(client)) client.disconnect();
+  }
+
+  private listen(sentinel: Address, onSettled: () => unknown): void {
+    const { masterName } = this;
+    const client = this.open(sentinel);
+    const announce = (address?: string[]): unknown =>
+      this.clients.has(client) && this.onFailover(address?.join(' '), sentinel);
+    let knownEpoch: number | undefined;
+    let timesBehind = 0;
+    let isOurDelay = false;
+    const catchUp = async (): Promise<void> => {
+      const fields = (await client.call('sentinel', 'master', masterName)) as string[];
+      // Each failover raises the epoch. Another address proves nothing: the Sentinel may have come back with old state.
+      const epoch = Number(fields[fields.indexOf('config-epoch') + 1]);
+      knownEpoch ??= epoch;
+      // Such a Sentinel announces a switch as it catches up, when others may still name the old master. Listen later,
+      // unless the user's strategy decides when.
+      if (epoch < knownEpoch && isOurDelay && ++timesBehind <= MAX_TIMES_BEHIND) return client.disconnect(true);
+      if (epoch > knownEpoch) announce();
+      [knownEpoch, timesBehind] = [epoch, 0];
+    };
+    this.clients.add(client.once('close', onSettled));
+    client.on('reconnecting', (ms: number) => (isOurDelay = ms === RECONNECT_MS.ours));
+    client.on('ready', () => {
+      // The question goes first, because a subscriber can't ask. An ACL may allow only the first channel.
+      void Promise.allSettled([catchUp(), client.subscribe(SWITCHED), client.subscribe(PROMOTED)]).then(onSettled);
+    });
+    client.on('message', (channel: string, text: string) => {
+      if (channel === SWITCHED && text.startsWith(`${masterName} `)) announce(text.split(' ').slice(-2));
+      // The Sentinel that leads a failover announces it only after waiting for all replicas, also for retired ones.
+      if (channel === PROMOTED && text.includes(` @ ${masterName} `))
+        time.setTimeout(() => announce(text.split(' ').slice(2, 4)), SPREAD_MS).unref();
+    });
+  }
 }

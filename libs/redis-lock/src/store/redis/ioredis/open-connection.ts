@@ -9,7 +9,7 @@ import { ignoreLateErrors } from './late-errors.js';
 import { keepAlive } from './keep-alive.js';
 import type { Login } from './login.js';
 import { relaxReadyCheck } from './ready-check.js';
-import { ManagedSentinelConnector } from './sentinel-connector.js';
+import { ManagedSentinelConnector, sentinelConnectorOf } from './sentinel-connector.js';
 import { patchSlotsQuery } from './cluster-slots-query.js';
 import { unwrapScriptError } from '../errors/script-errors.js';
 import { enforceFirstReplyTimeout, TLS_MS } from '../errors/first-reply-timeout.js';
@@ -60,9 +60,9 @@ const FIRST_REPLY_TIMEOUTS = 2;
 
 /**
  * ioredis 6 would open with HELLO, which some proxies refuse with an error that it doesn't expect. Locks don't need
- * RESP3.
+ * RESP3, or the application's fieldsets.
  */
-const RESP2: object = { protocol: 2, replyMapping: 'legacy' };
+const RESP2: object = { protocol: 2, replyMapping: 'legacy', himportFieldsets: undefined };
 
 function retryDelay(times: number): number {
   return Math.min(1_000, 25 * 2 ** Math.min(times, 10)) * (0.75 + time.random() / 2);
@@ -114,14 +114,13 @@ export function openRedis(
     retryStrategy: reconnects ? retryDelay : () => null,
     sentinelRetryStrategy: retryDelay,
     sentinelCommandTimeout: Math.max(FIRST_REPLY_TIMEOUTS * commandTimeoutMs, TLS_MS),
-    // Leaves a replaced master as soon as the Sentinels announce the failover, even if the master doesn't know yet.
-    failoverDetector: true,
   };
   const redis = connect(source, ours);
   relaxReadyCheck(redis);
   enforceFirstReplyTimeout(redis, FIRST_REPLY_TIMEOUTS * commandTimeoutMs);
   keepAlive(redis, Math.max(FIRST_REPLY_TIMEOUTS * commandTimeoutMs, TLS_MS), probeKey);
   redis.on('error', hidePassword);
+  sentinelConnectorOf(redis)?.followFailovers(redis);
   ignoreLateErrors(redis);
   if (login) stayAuthenticated(redis, login);
   if (redis.status === 'wait') redis.connect().catch(() => undefined);
@@ -220,9 +219,10 @@ function connect(source: RedisServerSource, ours: RedisOptions): Redis {
   return new Redis({ ...source, ...ours, ...connectorOf(source) });
 }
 
-/** Our own connector for Sentinels, unless the user has one. */
-function connectorOf({ sentinels, Connector }: RedisOptions): Pick<RedisOptions, 'Connector'> {
-  return sentinels && !Connector ? { Connector: ManagedSentinelConnector as unknown as RedisOptions['Connector'] } : {};
+/** Our own connector finds a Sentinel master, unless the user has one. Only others need ioredis to detect failovers. */
+function connectorOf({ sentinels, name, role = 'master', Connector }: RedisOptions): RedisOptions {
+  if (!sentinels?.length || !name || role !== 'master' || Connector) return { failoverDetector: true };
+  return { Connector: ManagedSentinelConnector as unknown as RedisOptions['Connector'], failoverDetector: false };
 }
 
 /** Rejects a URL among the options: ioredis would connect to another server, usually this machine. */

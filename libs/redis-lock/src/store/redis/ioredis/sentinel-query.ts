@@ -1,78 +1,49 @@
 import type { Redis } from 'ioredis';
-import { isDisconnectNoise } from '../errors/redis-errors.js';
+import { withTimeout } from '../../../shared/timeout.js';
 import { isClosedByPeer, isAwaitingFirstReply } from '../errors/first-reply-timeout.js';
+import { isDisconnectNoise } from '../errors/redis-errors.js';
+import { RefusalProbe } from '../errors/refusal-probe.js';
+import { closedError, refusedError, SentinelError, silentError, unreachableError } from './sentinel-errors.js';
 
-/** Why a Sentinel didn't return the master's address. */
-export class SentinelError extends Error {
-  constructor(
-    readonly at: string,
-    what: string,
-  ) {
-    super(`the Sentinel at ${at} ${what}`);
-  }
-}
-
-/** Watches the client through which ioredis queries one Sentinel, and explains why the query fails. */
+/** Waits for the reply of one Sentinel, closes its client, and explains a failure. */
 export class SentinelQuery {
   private failure: Error | undefined;
+  private probe: RefusalProbe | undefined;
+  private isCancelled = false;
 
-  constructor(readonly client: Redis) {
+  constructor(private readonly client: Redis) {
     client.on('error', (error) => (this.failure = error));
   }
 
   /** Why the Sentinel hasn't replied yet, as far as is known. Undefined until there is a connection. */
   get pendingReason(): SentinelError | undefined {
     const { client } = this;
-    if (client.status === 'end') return this.closedError();
-    return client.status === 'ready' || isAwaitingFirstReply(client) ? this.silentError() : undefined;
+    if (client.status === 'end') return closedError(client);
+    return client.status === 'ready' || isAwaitingFirstReply(client) ? silentError(client) : undefined;
   }
 
-  /**
-   * @param error the error that the query was rejected with
-   * @returns undefined if the Sentinel closed the connection without sending an error.
-   */
-  explainFailure(error: Error): SentinelError | undefined {
-    if (error.name === 'ReplyError') return this.refusedError(error);
-    if (error instanceof SentinelError) return error;
-    const { failure } = this;
-    const hasClosed = !failure || isDisconnectNoise(failure) || isClosedByPeer(failure);
-    return hasClosed ? undefined : this.unreachableError(failure);
+  /** Never rejects. The time limit is our own, because the command timeout of ioredis leaves a timer behind. */
+  async run<T>(ask: (client: Redis) => Promise<T>, limitMs: number): Promise<T | Error> {
+    const onTimeout = (): Error => this.pendingReason ?? unreachableError(this.client, new Error('no response'));
+    return withTimeout(ask(this.client), limitMs, onTimeout)
+      .finally(() => this.client.disconnect())
+      .catch(async (error: Error) => this.explain(error));
   }
 
-  /** Disconnects from a Sentinel that has timed out, and returns the reason. */
-  giveUp(): SentinelError {
-    const reason = this.pendingReason ?? this.unreachableError(new Error('no response'));
+  cancel(): void {
+    this.isCancelled = true;
+    this.probe?.stop();
     this.client.disconnect();
-    return reason;
   }
 
-  refusedError({ message }: Error): SentinelError {
-    return this.createError(`does not report the master: ${message}`);
-  }
-
-  unreachableError({ message }: Error): SentinelError {
-    const isOther = message.startsWith('Protocol error');
-    return this.createError(isOther ? 'does not respond like a Sentinel' : `cannot be reached: ${message}`);
-  }
-
-  closedError(): SentinelError {
-    return this.createError(
-      `closes the connection without responding; unless it is a proxy whose server is down, ${this.tlsMismatchHint()}`,
-    );
-  }
-
-  private silentError(): SentinelError {
-    return this.createError(
-      `accepts the connection but does not respond; unless it is hung, ${this.tlsMismatchHint()}`,
-    );
-  }
-
-  private tlsMismatchHint(): string {
-    return `a TLS mismatch is likely: ${this.client.options.tls ? 'remove "sentinelTLS"' : 'set "sentinelTLS"'}`;
-  }
-
-  private createError(what: string): SentinelError {
-    const { host, port } = this.client.options;
-    return new SentinelError(`${host}:${port}`, what);
+  private async explain(error: Error): Promise<Error> {
+    const { client, failure } = this;
+    if (this.isCancelled || error instanceof SentinelError) return error;
+    if (error.name === 'ReplyError') return refusedError(client, error);
+    if (failure && !isDisconnectNoise(failure) && !isClosedByPeer(failure)) return unreachableError(client, failure);
+    // The Sentinel has closed the connection, and we saw no reason.
+    this.probe = new RefusalProbe(client);
+    const refusal = await this.probe.reason;
+    return refusal ? refusedError(client, refusal) : closedError(client);
   }
 }

@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis';
 import { isSelectError, isDisconnectNoise } from '../errors/redis-errors.js';
 import type { Outage } from './outage.js';
-import { describePendingSentinel } from '../ioredis/sentinel-connector.js';
+import { sentinelConnectorOf } from '../ioredis/sentinel-connector.js';
 import { closedWithoutReplyError, isClosedByPeer, describePendingConnect } from '../errors/first-reply-timeout.js';
 
 /** Finds out why a connection fails or breaks. An error from the server takes precedence over one from the socket. */
@@ -21,7 +21,7 @@ export class Reachability {
 
   /** Why the server is unreachable, as far as is known. */
   get reason(): Error | undefined {
-    return this.outage.reason ?? describePendingSentinel(this.redis) ?? describePendingConnect(this.redis);
+    return this.outage.reason ?? sentinelConnectorOf(this.redis)?.pendingReason ?? describePendingConnect(this.redis);
   }
 
   private onError(error: Error): void {

@@ -15,7 +15,7 @@ import { closeRedis, openRedis, READ_ONLY, type RedisServerSource } from '../ior
 import { runIdOf } from '../ioredis/ready-check.js';
 import { ServerClock } from './server-clock.js';
 import { checkServerVersion } from './version-check.js';
-import { warnOncePerSentinel, SENTINEL_DOWN } from '../ioredis/sentinel-connector.js';
+import { warnOncePerSentinel, SENTINEL_DOWN } from '../ioredis/sentinel-errors.js';
 import { warnAboutServer } from './server-warnings.js';
 import { time } from '../../../shared/time.js';
 
@@ -235,8 +235,8 @@ export class ServerLink {
   }
 
   /**
-   * Connects again: ioredis gives up for good if the Sentinels report a failover while it is asking them for the
-   * master, because the report makes it abort its own attempt.
+   * Connects again: ioredis gives up for good if its connector fails. That happens if `credentials` fails, or if a
+   * user's own connector hears of a failover while it is asking for the master.
    */
   private onEnd(): void {
     const connect = (): unknown => this.closed || this.redis.connect().catch(() => undefined);
