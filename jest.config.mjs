@@ -25,8 +25,8 @@ const common = {
     '^(\\.{1,2}/.*)\\.js$': '$1',
     '^nestjs-redis-lock$': here('libs/redis-lock/src/index.ts'),
     '^nestjs-redis-lock/(\\w+)$': here('libs/redis-lock/src/$1/index.ts'),
-    // A spec that compares the versions of ioredis imports `ioredis5` and `ioredis6`.
-    '^ioredis6$': here('node_modules/ioredis'),
+    // A spec that needs both versions imports `ioredis5` and `ioredis6`. See scripts/lib/switch-ioredis.mjs.
+    '^ioredis6$': ['node_modules/ioredis6', 'node_modules/ioredis'].map(here),
     // @fastify/middie requires version 9, an ES module, which Jest can't do before Node 24.9. This is version 8.
     '^path-to-regexp$': here('node_modules/path-to-regexp'),
   },

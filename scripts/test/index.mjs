@@ -7,8 +7,11 @@ import { writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { buildArgv, runCLI } from 'jest';
 import { root } from '../lib/run.mjs';
+import { switchIoredis } from '../lib/switch-ioredis.mjs';
 import { LONG_SPECS, OMITTED_SPECS } from './long-specs.mjs';
 import { slowestOf, summaryOf } from './summary.mjs';
+
+await switchIoredis();
 
 const OWN = /^--(phase|counts|slowest)=(.+)$/;
 const given = process.argv.slice(2);

@@ -33,9 +33,8 @@ const LONG = [
   'client/idempotent/cluster',
   'client/tasks/topologies',
   'dashboard/topologies',
-  'store/redis/ioredis-6/(contract|topologies)',
   'store/redis/services',
-  'store/redis/topologies/cluster-certificate',
+  'store/redis/topologies/cluster-(addresses|certificate)',
   'scripts/(demo|no-skips|prepare|servers|topologies)',
   // The example app, except for its start and one route
   'flash-sale/(bad-data|catalogue|instructions|labels|node|payments|plain-services|queued|queued-redis|rates|report|seckill|shutdown|stock|upgrade)',

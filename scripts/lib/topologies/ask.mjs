@@ -27,6 +27,8 @@ async function send(server, [name = '', ...args], timeoutMs) {
   const redis = new Redis({
     host: '127.0.0.1',
     port: server.port,
+    // No HELLO, which a test may count or forbid.
+    protocol: 2,
     lazyConnect: true,
     enableReadyCheck: false,
     disableClientInfo: true,

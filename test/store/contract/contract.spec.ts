@@ -1,4 +1,3 @@
-import { createRequire } from 'node:module';
 import { describe, expect, test } from '@jest/globals';
 import { MemoryLockStore } from 'nestjs-redis-lock/core';
 import { storeContract } from 'nestjs-redis-lock/testing';
@@ -16,10 +15,6 @@ describe('The memory store', () => {
   );
 });
 
-describeWithRedis('The Redis store with ioredis 5', () => {
-  test('runs on ioredis 5', () => {
-    expect(createRequire(import.meta.url)('ioredis/package.json').version).toMatch(/^5\./);
-  });
-
+describeWithRedis('The Redis store', () => {
   testStoreContract(storeContract(async () => opened(redisStore(sharedRedisUrl())), { lacks: [] }));
 });

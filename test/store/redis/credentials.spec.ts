@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { Redis } from 'ioredis';
+import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
 import type { RedisCredentials } from 'nestjs-redis-lock';
 import { inspect } from 'node:util';
@@ -23,7 +23,7 @@ describeWithRedisServer('Credentials', () => {
       for (const user of ['one', 'two']) await rotatePassword([fixture.server], user, user);
       let user = 'one';
       const client = fixture.client({
-        connection: version === 5 ? at() : new Redis6({ ...at(), lazyConnect: true }),
+        connection: new (version === 5 ? (Redis5 as never) : Redis6)({ ...at(), lazyConnect: true }),
         credentials: async () => ({ username: user, password: user, expiresAt: new Date(Date.now() + 900) }),
       });
       const lock = await client.acquire('order');
@@ -57,7 +57,7 @@ describeWithRedisServer('Credentials', () => {
     async (kind) => {
       await rotatePassword([fixture.server], 'first');
       const given = { ...at(), username: 'app', password: 'first', lazyConnect: true };
-      const own = kind === 'ioredis 6' ? new Redis6(given) : new Redis(given);
+      const own = kind === 'ioredis 6' ? new Redis6(given) : new Redis5(given);
       const getter = Object.defineProperty({ ...given }, 'password', { get: () => own.options.password });
       const hidden = Object.defineProperty({ ...at(), username: 'app' }, 'password', {
         get: () => own.options.password,

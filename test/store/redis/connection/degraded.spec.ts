@@ -138,7 +138,7 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     expect(await fixture.redisKeys()).toEqual([]);
     // The server has been upgraded.
     service.profile = {};
-    await fixture.redis.client('KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
+    await fixture.redis.call('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
     const lock = await waitFor(async () => client.acquire('order').catch(() => undefined));
     expect(await lock.release()).toBe('released');
   });

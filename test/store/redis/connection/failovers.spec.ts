@@ -1,13 +1,17 @@
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { expect, jest, test } from '@jest/globals';
 import type { Redis, RedisOptions } from 'ioredis';
 import { openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
 import { Network } from '../../../../scripts/lib/network.mjs';
+import { freePort } from '../../../../scripts/lib/servers.mjs';
 import { askPatiently } from '../../../../scripts/lib/topologies/ask.mjs';
 import { startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
+import { Certificate, describeWithTls } from '../topologies/certificate.js';
 
 describeWithRedisServer('A connection through a Sentinel', () => {
   const fixture = LockFixture.use();
@@ -23,7 +27,7 @@ describeWithRedisServer('A connection through a Sentinel', () => {
     const connection = { ...group.connection, sentinels: [{ host: '127.0.0.1', port: proxy.port }] };
     const listening = async (channels = 2) =>
       waitFor(async () => String(await askPatiently(sentinel, 'CLIENT', 'LIST')).includes(` sub=${channels} `));
-    return { group, sentinel, replica, proxy, connection, listening };
+    return { group, sentinel, master, replica, proxy, connection, listening };
   }
 
   async function open(options: RedisOptions): Promise<Redis> {
@@ -67,6 +71,37 @@ describeWithRedisServer('A connection through a Sentinel', () => {
     expect(await port).toBe(replica.port);
   });
 
+  /** The port of a server whose backlog is full, so that an attempt to connect gets no reply. */
+  async function silentPort(): Promise<number> {
+    const server = await fixture.ownRedis('--tcp-backlog', '1');
+    server.pause();
+    const waiting = Array.from({ length: 8 }, () => connect(server.port, '127.0.0.1').on('error', () => {}));
+    fixture.closeLater(() => waiting.forEach((socket) => socket.destroy()));
+    await waitFor(() => waiting.some(({ connecting }) => !connecting));
+    return server.port;
+  }
+
+  test.each(['first', 'second'])('follows a failover during its %s attempt to connect', async (attempt) => {
+    const { group, master, replica, connection, listening } = await start();
+    const silent = await silentPort();
+    const path = { host: '127.0.0.1', port: attempt === 'first' ? silent : master.port };
+    const redis = openRedis(
+      { ...connection, natMap: { [`127.0.0.1:${master.port}`]: path }, connectTimeout: 0 },
+      600_000,
+    );
+    fixture.closeLater(() => redis.disconnect());
+    if (attempt === 'second') {
+      await once(redis, 'ready');
+      path.port = silent;
+      redis.disconnect(true);
+    }
+    const port = nextPort(redis);
+    await listening();
+    await waitFor(() => redis.stream.connecting);
+    await group.failOver();
+    expect(await port).toBe(replica.port);
+  });
+
   test("asks again if a failover overtakes the Sentinel's reply", async () => {
     const { group, sentinel, replica, proxy, connection, listening } = await start();
     const redis = await open(connection);
@@ -91,6 +126,19 @@ describeWithRedisServer('A connection through a Sentinel', () => {
     await listening(1);
     await group.failOver();
     expect([await port, sentinelReconnectStrategy.mock.calls]).toEqual([replica.port, [[1]]]);
+  });
+
+  describeWithTls('with tls', () => {
+    test.each([true, false])('encrypts if enableTLSForSentinelMode is true: %s', async (isOn) => {
+      const { master, connection } = await start();
+      const [certificate, tlsPort] = [new Certificate(), await freePort()];
+      fixture.closeLater(() => certificate.remove());
+      const { port } = await fixture.ownRedis(...certificate.serverArgs(tlsPort));
+      const natMap = { [`127.0.0.1:${master.port}`]: { host: '127.0.0.1', port: isOn ? tlsPort : port } };
+      const tls = { ca: readFileSync(certificate.file) };
+      const { stream } = await open({ ...connection, natMap, tls, enableTLSForSentinelMode: isOn });
+      expect('encrypted' in stream).toBe(isOn);
+    });
   });
 
   test.each(['hangs', 'refuses'])('leaves no unhandled rejection if the Sentinel %s after a reconnect', async (how) => {

@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
 import { ask } from '../../../../scripts/lib/topologies/ask.mjs';
 import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
@@ -15,7 +16,7 @@ describeWithRedisServer('Idle connections', () => {
     const server = await fixture.ownRedis();
     await makeUser([server], 'app', documentedPermissions(fixture.prefix));
     const options = { host, port: server.port, username: 'app', password: 'secret', keepAlive: 1_000 };
-    const connection = version === 5 ? options : (new Redis6({ ...options, lazyConnect: true }) as never);
+    const connection = new (version === 5 ? (Redis5 as never) : Redis6)({ ...options, lazyConnect: true });
     await fixture.client({ connection }).acquire('order', { ttl: '1h' });
     await waitFor(async () => String(await ask(server, 'CLIENT', 'LIST')).includes(' sub=1'));
     await ask(server, 'CONFIG', 'RESETSTAT');

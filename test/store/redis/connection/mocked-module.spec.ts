@@ -5,7 +5,7 @@ class RedisMock {
   _initCommands(): void {}
 }
 
-jest.unstable_mockModule('ioredis', () => ({ Redis: RedisMock, Cluster: RedisMock, SentinelConnector: undefined }));
+jest.unstable_mockModule('ioredis', () => ({ Redis: RedisMock, Cluster: RedisMock }));
 const { createLockClient } = await import('nestjs-redis-lock/core');
 
 test('the memory store works in a test that mocks the ioredis module', async () => {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { describe, expect, jest, test } from '@jest/globals';
-import * as ioredis5 from 'ioredis';
+import * as ioredis5 from 'ioredis5';
 import * as ioredis6 from 'ioredis6';
 import { socketOf } from '../../../../libs/redis-lock/src/store/redis/connection/redis-socket.js';
 import { openCluster, openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
@@ -16,8 +16,8 @@ describeWithRedisServer('The undocumented members that the library uses', () => 
   const fixture = LockFixture.use();
 
   describe.each([
-    [5, ioredis5],
-    [6, ioredis6 as unknown as typeof ioredis5],
+    [5, ioredis5 as unknown as typeof ioredis6],
+    [6, ioredis6],
   ])('are in ioredis %d', (_, { Redis, Cluster, AbstractConnector }) => {
     test('for a connection', async () => {
       const redis = openRedis(new Redis(fixture.server.url, { lazyConnect: true }), 10_000);
@@ -48,7 +48,7 @@ describeWithRedisServer('The undocumented members that the library uses', () => 
       const cluster = openCluster(new Cluster(servers.seeds, { lazyConnect: true }), 10_000).on('error', () => {});
       fixture.closeLater(() => cluster.disconnect());
       const queries: unknown[][] = [];
-      cluster.on('+node', (node: ioredis5.Redis) => {
+      cluster.on('+node', (node: ioredis6.Redis) => {
         const duplicate = node.duplicate.bind(node);
         node.duplicate = (override) => {
           const connection = duplicate(override);
@@ -68,5 +68,5 @@ describeWithRedisServer('The undocumented members that the library uses', () => 
 });
 
 test.each([undefined, { write: () => true }])("a stream that isn't a socket is left alone: %j", (stream) => {
-  expect(socketOf({ stream } as unknown as ioredis5.Redis)).toBeUndefined();
+  expect(socketOf({ stream } as unknown as ioredis6.Redis)).toBeUndefined();
 });

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { Redis } from 'ioredis';
+import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
 import type { LockClientOptions } from 'nestjs-redis-lock';
 import { once } from 'node:events';
@@ -21,7 +21,7 @@ const CONNECTIONS: Record<string, (port: number, tls?: object) => Connection> = 
   url: (port, tls) => `${tls ? 'rediss' : 'redis'}://127.0.0.1:${port}`,
   urlWithMore: (port, tls) => `${tls ? 'rediss' : 'redis'}://:secret@127.0.0.1:${port}/3`,
   options: (port, tls) => ({ port, connectionName: 'shop', password: 'secret', ...(tls && { tls }) }),
-  ioredis5: (port, tls) => new Redis(lazy(port, tls)),
+  ioredis5: (port, tls) => new Redis5(lazy(port, tls)),
   ioredis6: (port, tls) => new Redis6(lazy(port, tls)),
 };
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { Redis } from 'ioredis';
+import type { Redis } from 'ioredis';
+import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
 import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
@@ -97,7 +98,7 @@ describeWithRedisServer('A server that lacks a command outside the scripts', () 
 
   test.each<[string, (port: number) => LockClientOptions['connection']]>([
     ['a URL', (port) => `redis://127.0.0.1:${port}`],
-    ['a client of ioredis 5', (port) => new Redis({ port, lazyConnect: true, connectionName: 'shop' })],
+    ['a client of ioredis 5', (port) => new Redis5({ port, lazyConnect: true, connectionName: 'shop' })],
     ['a client of ioredis 6', (port) => new Redis6({ port, lazyConnect: true, connectionName: 'shop' })],
   ])('behaves the same over %s', async (_, connectionTo) => {
     const { server } = await without(...Object.keys(COMMANDS), 'HELLO');

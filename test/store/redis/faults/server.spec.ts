@@ -11,7 +11,7 @@ describeWithRedisServer('When Redis kills clients, pauses, loses data or restart
   const fixture = LockFixture.use();
 
   const kill = async (type: 'normal' | 'pubsub'): Promise<unknown> =>
-    fixture.redis.client('KILL', 'TYPE', type, 'SKIPME', 'yes');
+    fixture.redis.call('CLIENT', 'KILL', 'TYPE', type, 'SKIPME', 'yes');
 
   test.each(['normal', 'pubsub'] as const)(
     'after CLIENT KILL TYPE %s, the holder keeps its lock and the waiters keep their places',

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { Redis } from 'ioredis';
+import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
 import { findRedisServer, findTwemproxy, startTwemproxy } from '../../../../scripts/lib/servers.mjs';
 import { ENVOY, Service } from '../../../../scripts/lib/service-profiles.mjs';
@@ -10,8 +10,8 @@ import { describeIf, describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../..
 import { waitFor } from '../../../support/wait-for.js';
 
 const VERSIONS = [
-  [5, Redis],
-  [6, Redis6 as unknown as typeof Redis],
+  [5, Redis5 as unknown as typeof Redis6],
+  [6, Redis6],
 ] as const;
 
 describeWithRedisServer("Under the rules of Envoy's proxy", () => {

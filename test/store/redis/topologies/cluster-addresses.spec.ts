@@ -18,25 +18,38 @@ describeWithRedisServer('A Cluster whose server changes its address', () => {
     const natMap = { [address]: { host: '127.0.0.1', port: proxy.port } };
     const dnsLookup = jest.fn<NonNullable<ClusterOptions['dnsLookup']>>((_, done) => done(null, '127.0.0.1'));
     const warn = jest.fn();
+    const nodes = jest.fn(() => [{ host: 'redis.invalid', port: server.port }]);
     const connection = new ClusterConnection({
-      source: { cluster: [{ host: 'redis.invalid', port: server.port }], options: { natMap, dnsLookup } },
+      source: {
+        get cluster() {
+          return nodes();
+        },
+        options: { natMap, dnsLookup },
+      },
       commandTimeoutMs: 10_000,
       scripts: [],
       warnings: { warn },
     });
     fixture.closeLater(async () => connection.close());
     await connection.untilReady('order', 20_000, 'order');
-    return { server, proxy, address, connection, dnsLookup, warn, move: () => delete natMap[address] };
+    return { server, proxy, address, connection, nodes, dnsLookup, warn, move: () => delete natMap[address] };
   }
 
-  test('returns to the given name when no known address replies', async () => {
-    const { proxy, address, connection, move } = await connect();
-    proxy.close();
-    move();
-    await waitFor(() => !connection.serverFor('order')?.isReady);
-    await connection.untilReady('order', 20_000, 'order');
-    expect(connection.lockServers().map(({ name }) => name)).toEqual([address]);
-  });
+  test.each(['', ', also after a getter has thrown'])(
+    'returns to the given name when no known address replies%s',
+    async (throws) => {
+      const { proxy, address, connection, nodes, move } = await connect();
+      if (throws)
+        nodes.mockImplementationOnce(() => {
+          throw new Error('ENOENT');
+        });
+      proxy.close();
+      move();
+      await waitFor(() => !connection.serverFor('order')?.isReady);
+      await connection.untilReady('order', 20_000, 'order');
+      expect(connection.lockServers().map(({ name }) => name)).toEqual([address]);
+    },
+  );
 
   test('ends a subscription at an address that is no longer a master', async () => {
     const { connection, move } = await connect();

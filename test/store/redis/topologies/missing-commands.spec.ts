@@ -87,6 +87,6 @@ describeWithRedisServer('A user that may only run the lock scripts', () => {
 
 async function disconnectAll({ url }: RedisServer): Promise<void> {
   const redis = newRedis(url);
-  await redis.client('KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
+  await redis.call('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
   redis.disconnect();
 }

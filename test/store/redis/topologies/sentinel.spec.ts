@@ -91,7 +91,7 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
     const lost = once(holder.events, 'lost');
     const master = newRedis(failed.url);
     for (const replica of replicas) replica.pause();
-    await master.client('KILL', 'TYPE', 'replica');
+    await master.call('CLIENT', 'KILL', 'TYPE', 'replica');
     const held = await holder.acquire('unheard');
     master.disconnect();
     await failed.kill();

@@ -1,13 +1,16 @@
 import { expect, test } from '@jest/globals';
-import { Redis } from 'ioredis';
-import { Cluster as Cluster6, Redis as Redis6, type RedisOptions } from 'ioredis6';
-import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { untilListening } from '../../../support/queue.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { Redis, type RedisOptions } from 'ioredis';
+import * as ioredis5 from 'ioredis5';
+import * as ioredis6 from 'ioredis6';
+import { startCluster } from '../../../scripts/lib/topologies/index.mjs';
+import { LockFixture } from '../../support/lock-fixture.js';
+import { untilListening } from '../../support/queue.js';
+import { describeWithRedisServer } from '../../support/redis.js';
+import { waitFor } from '../../support/wait-for.js';
 
-describeWithRedisServer("The user's client of ioredis 6, and a library with ioredis 5", () => {
+const theirs = Redis === ioredis6.Redis ? (ioredis5 as unknown as typeof ioredis6) : ioredis6;
+
+describeWithRedisServer("The user's client, from another major version of ioredis than the library's,", () => {
   const fixture = LockFixture.use();
 
   const queueIn = async (db: number): Promise<number> => {
@@ -21,7 +24,7 @@ describeWithRedisServer("The user's client of ioredis 6, and a library with iore
     ['with RESP3 replies', { protocol: 3, replyMapping: 'resp3' }],
     ['with another prefix and db', { keyPrefix: 'app:', db: 5 }],
   ])('%s acquires, waits, receives a grant and renews, and stays unchanged', async (_, options) => {
-    const own = new Redis6(fixture.server.url, options);
+    const own = new theirs.Redis(fixture.server.url, options);
     try {
       expect(own).not.toBeInstanceOf(Redis);
       await waitFor(() => own.status === 'ready');
@@ -49,9 +52,19 @@ describeWithRedisServer("The user's client of ioredis 6, and a library with iore
     }
   });
 
+  test('sends no HIMPORT for its fieldsets on our connections', async () => {
+    const proxy = await fixture.proxy();
+    let sent = '';
+    proxy.translator = () => (chunk) => ((sent += String(chunk)), chunk);
+    const himportFieldsets = [{ name: 'user', fields: ['id'] }];
+    const connection = new ioredis6.Redis(proxy.url, { himportFieldsets, lazyConnect: true });
+    await fixture.client({ connection }).run('order', () => {});
+    expect([/evalsha/i.test(sent), /himport/i.test(sent)]).toEqual([true, false]);
+  });
+
   test('as a Cluster acquires, waits and receives a grant, and stays unchanged', async () => {
     await using cluster = await startCluster({ masters: 3, replicasPerMaster: 0 });
-    const own = new Cluster6(cluster.seeds);
+    const own = new theirs.Cluster(cluster.seeds);
     try {
       await waitFor(() => own.status === 'ready');
       const connection = { cluster: cluster.seeds };
@@ -59,10 +72,10 @@ describeWithRedisServer("The user's client of ioredis 6, and a library with iore
       const lock = await client.acquire('order', { ttl: '1m' });
       expect(await other.tryAcquire('order')).toBeNull();
       expect(await lock.release()).toBe('released');
-      const theirs = await other.acquire('order', { ttl: '1m' });
+      const held = await other.acquire('order', { ttl: '1m' });
       const acquiring = client.acquire('order', { wait: '20s' });
       await waitFor(async () => own.zcard(`${fixture.redisKey('order')}:queue`));
-      expect(await theirs.release()).toBe('released');
+      expect(await held.release()).toBe('released');
       expect(await (await acquiring).release()).toBe('released');
       await client.close();
       expect(own.status).toBe('ready');

@@ -1,0 +1,35 @@
+#!/usr/bin/env node
+// Tests a copy of the checkout on the newest Nest packages, ioredis, TypeORM and cron, whatever is pinned.
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { CheckoutCopy } from '../lib/checkout-copy.mjs';
+import { lineOf } from '../lib/counts.mjs';
+
+const CONNECTION_SPECS = ['private-members', 'sentinel', 'cluster', 'failover'];
+
+const STEPS = [
+  ['npm', 'test'],
+  ['npm', 'test', '--', ...CONNECTION_SPECS, 'entry-points/grpc', 'test/nest/guest'],
+  ['env', 'TEST_IOREDIS=5', 'npm', 'test', '--', ...CONNECTION_SPECS],
+  // The newest Nest of each major version, and the newest compatible tracers and Bun.
+  ['npm', 'run', 'matrix', '--', '--latest', '--only', 'newcomer-nest10,newcomer-nest11,newcomer-nest12,tracing,bun'],
+];
+
+const copy = await CheckoutCopy.make();
+const manifest = (/** @type {string} */ folder) =>
+  JSON.parse(readFileSync(join(copy.folder, folder, 'package.json'), 'utf8'));
+const newest = Object.keys({ ...manifest('.').devDependencies, ...manifest('apps/flash-sale').dependencies })
+  .filter((name) => /^(@nestjs\/.+|ioredis|typeorm|cron)$/.test(name))
+  .map((name) => `${name}@latest`);
+const install = ['install', '--save-dev', '--force', '--workspaces', '--include-workspace-root', '--loglevel=error'];
+if ((await copy.run('npm', [...install, '--no-audit', ...newest, 'ioredis5@npm:ioredis@5'])) !== 0) process.exit(1);
+// @nestjs/schedule pins its own copy of cron, and the specs need it to use the same copy as they do.
+rmSync(join(copy.folder, 'node_modules/@nestjs/schedule/node_modules/cron'), { recursive: true, force: true });
+
+const counts = { passed: 0, failed: 0 };
+for (const [program = '', ...args] of STEPS) {
+  console.log(`\n== ${program} ${args.join(' ')}`);
+  counts[(await copy.run(program, args)) === 0 ? 'passed' : 'failed']++;
+}
+console.log(`\nSteps: ${lineOf(counts)}`);
+if (counts.failed > 0) process.exitCode = 1;
