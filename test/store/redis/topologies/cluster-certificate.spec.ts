@@ -110,7 +110,8 @@ describe('The certificate of a server in a Cluster that was given as shop.exampl
   });
 
   test("is checked against the issuers of ioredis's profile", () => {
-    const issuers = (tls: unknown): unknown => new Redis({ tls: tls as never, lazyConnect: true }).options.tls?.ca;
+    const issuers = (tls: unknown): unknown =>
+      (new Redis({ tls: tls as never, lazyConnect: true }).options.tls as ConnectionOptions).ca;
     expect(issuers('RedisCloudFixed')).toContain('BEGIN CERTIFICATE');
     expect(issuers(clusterTls('RedisCloudFixed', ['shop.example']))).toBe(issuers('RedisCloudFixed'));
   });
