@@ -22,7 +22,7 @@ const keys = [
 describeWithRedisServer('Input: keys', () => {
   const fixture = LockFixture.use();
 
-  test('case 52: every string names a separate lock, the same for all clients, and all can be held at once', async () => {
+  test('every string names a separate lock, the same for all clients, and all can be held at once', async () => {
     const [client, other] = [fixture.client(), fixture.client()];
     expect(new Set(keys).size).toBe(keys.length);
     const locks = await Promise.all(keys.map(async (key) => client.acquire(key, { ttl: '1m', wait: 0 })));
@@ -46,7 +46,7 @@ describeWithRedisServer('Input: keys', () => {
     );
   });
 
-  test('case 52: every string gives mutual exclusion within one process', async () => {
+  test('every string gives mutual exclusion within one process', async () => {
     const client = fixture.client();
     for (const key of keys) {
       let inside = 0;
@@ -62,7 +62,7 @@ describeWithRedisServer('Input: keys', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 52: values that look alike in a template make different locks', async () => {
+  test('values that look alike in a template make different locks', async () => {
     const client = fixture.client();
     // prettier-ignore
     const pairs: LockKey[] = [
@@ -84,7 +84,7 @@ describeWithRedisServer('Input: keys', () => {
     ['not a string', 42, /must be a string/],
     ['null', null, /must be a string/],
     ['an object', { id: 1 }, /must be a string/],
-  ])('case 52: an invalid key (%s) gets a clear error before any command', async (_, key, message) => {
+  ])('an invalid key (%s) gets a clear error before any command', async (_, key, message) => {
     const client = fixture.client();
     await connected(client);
     const log = await fixture.commandLog();

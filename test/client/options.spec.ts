@@ -19,36 +19,33 @@ const options = [
 describe('Input: options', () => {
   const fixture = VirtualFixture.use();
 
-  test.each(options)(
-    'case 51: rejects %s: %p before any command, and names the option and the lock',
-    async (option, value) => {
-      const client = fixture.client();
-      await connected(client);
-      const log = await fixture.commandLog();
-      const bad = { [option]: value } as LockOptions;
-      const work = (): never => {
-        throw new Error('The work must not run');
-      };
-      const errors = await Promise.all([
-        rejection(client.run('order:42', work, bad)),
-        rejection(client.tryRun('order:42', work, bad)),
-        rejection(client.acquire('order:42', bad)),
-        rejection(client.tryAcquire('order:42', bad)),
-      ]);
-      for (const error of errors) {
-        expect(error).toBeInstanceOf(LockArgumentError);
-        expect(error).toMatchObject({ code: 'LOCK_ARGUMENT', key: 'order:42', httpStatus: 500 });
-        expect(error).toHaveProperty('message', expect.stringContaining(`"${option}"`));
-        expect(error).toHaveProperty('message', expect.stringContaining('"order:42"'));
-      }
-      expect(await log.calls()).toEqual([]);
-      expect(await fixture.redisKeys()).toEqual([]);
-      await fixture.expectNothingLeft();
-    },
-  );
+  test.each(options)('rejects %s: %p before any command, and names the option and the lock', async (option, value) => {
+    const client = fixture.client();
+    await connected(client);
+    const log = await fixture.commandLog();
+    const bad = { [option]: value } as LockOptions;
+    const work = (): never => {
+      throw new Error('The work must not run');
+    };
+    const errors = await Promise.all([
+      rejection(client.run('order:42', work, bad)),
+      rejection(client.tryRun('order:42', work, bad)),
+      rejection(client.acquire('order:42', bad)),
+      rejection(client.tryAcquire('order:42', bad)),
+    ]);
+    for (const error of errors) {
+      expect(error).toBeInstanceOf(LockArgumentError);
+      expect(error).toMatchObject({ code: 'LOCK_ARGUMENT', key: 'order:42', httpStatus: 500 });
+      expect(error).toHaveProperty('message', expect.stringContaining(`"${option}"`));
+      expect(error).toHaveProperty('message', expect.stringContaining('"order:42"'));
+    }
+    expect(await log.calls()).toEqual([]);
+    expect(await fixture.redisKeys()).toEqual([]);
+    await fixture.expectNothingLeft();
+  });
 
   test.each([0, tooLarge, ...broken])(
-    'case 51: rejects extend(%p) before any command, names ttl and the lock, and keeps the lock',
+    'rejects extend(%p) before any command, names ttl and the lock, and keeps the lock',
     async (value) => {
       const client = fixture.client();
       const lock = await client.acquire('order:42', { ttl: '1m' });
@@ -72,7 +69,7 @@ describe('Input: options', () => {
       ...(value === 0 ? [] : [['shutdown.drain', { shutdown: { drain: value } }] as [string, object]]),
     ],
   );
-  test.each(clientOptions)('case 51: rejects an invalid %s (%o) by name when the client is created', (name, bad) => {
+  test.each(clientOptions)('rejects an invalid %s (%o) by name when the client is created', (name, bad) => {
     const make = (): unknown => createLockClient({ store: 'memory', ...bad });
     expect(make).toThrow(LockArgumentError);
     expect(make).toThrow(`"${name}"`);
@@ -91,7 +88,7 @@ describe('Input: options', () => {
     ['serialize', async (client, each) => client.run('order', (lock) => lock.serialize(each))],
   ];
 
-  test.each(anyOptions)('case 51: rejects options of %s that are null, a string or misspelt', async (_what, call) => {
+  test.each(anyOptions)('rejects options of %s that are null, a string or misspelt', async (_what, call) => {
     const client = fixture.client();
     for (const [given, message] of [
       [null, 'the options must be an object'],
@@ -105,7 +102,7 @@ describe('Input: options', () => {
     await fixture.expectNothingLeft();
   });
 
-  test.each(['take', 'permits'])('case 51: rejects null for %s instead of using the default', async (option) => {
+  test.each(['take', 'permits'])('rejects null for %s instead of using the default', async (option) => {
     const call = fixture.client().acquire('order', { permits: 2, [option]: null });
     expect(await rejection(call)).toMatchObject({
       message: expect.stringMatching(`option "${option}" must be .*\\(got null\\)`),
@@ -118,7 +115,7 @@ describe('Input: options', () => {
     [{ renew: null }, 'a duration'],
     [{ renew: '16s' }, 'at most 15000 ms, half of "ttl", unless you set a longer "ttl" beside it'],
     [{ renew: '2s', ttl: '3s' }, 'at most 1500 ms, half of "ttl"'],
-  ])('case 51: rejects %o, and states the allowed renewal interval', async (options, why) => {
+  ])('rejects %o, and states the allowed renewal interval', async (options, why) => {
     const message: unknown = expect.stringMatching(new RegExp(`"renew" must be .*${why}`));
     expect(await rejection(fixture.client().acquire('order', options as never))).toMatchObject({ message });
   });
@@ -145,14 +142,14 @@ describe('Input: options', () => {
     ['ttl', '1.5s'],
     ['ttl', '2 minutes'],
     ['ttl', 1_000.4],
-  ] as const)('case 51: accepts %s: %p', async (option, value) => {
+  ] as const)('accepts %s: %p', async (option, value) => {
     const client = fixture.client();
     const lock = await client.acquire('order', { [option]: value });
     expect(await lock.release()).toBe('released');
     await fixture.expectNothingLeft();
   });
 
-  test('case 56: accepts ttl 30, and warns once that seconds were probably meant', async () => {
+  test('accepts ttl 30, and warns once that seconds were probably meant', async () => {
     const client = fixture.client();
     await client.run('order:1', () => 'work', { ttl: 30 });
     await client.tryRun('order:2', () => 'work', { ttl: 30 });
@@ -161,21 +158,21 @@ describe('Input: options', () => {
     expect(warned).toEqual([expect.stringMatching(/"order:1".*30 ms.*'30s'/)]);
   });
 
-  test('case 56: reads ttl 500 as 500 ms, not 500 s', async () => {
+  test('reads ttl 500 as 500 ms, not 500 s', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: 500, renew: false });
     expectBetween(lock.remaining, certain(500) - 4, certain(500));
     expectBetween(await fixture.lease('order'), 499, 500);
   });
 
-  test("case 56: accepts ttl 30 as a client's default, and warns once", async () => {
+  test("accepts ttl 30 as a client's default, and warns once", async () => {
     const client = fixture.client({ ttl: 30 });
     await client.run('order:1', () => 'work');
     await client.run('order:2', () => 'work');
     expect(fixture.warnings.filter((text) => text.includes('seconds'))).toEqual([expect.stringContaining("'30s'")]);
   });
 
-  test.each([1_000, '30ms', '0.5s'] as const)('case 56: does not warn of ttl %p', async (ttl) => {
+  test.each([1_000, '30ms', '0.5s'] as const)('does not warn of ttl %p', async (ttl) => {
     const client = fixture.client();
     await client.run('order', () => 'work', { ttl });
     expect(fixture.warnings.filter((text) => text.includes('seconds'))).toEqual([]);

@@ -172,7 +172,7 @@ describeWithRedisServer('Shared holds', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 47: needs no more than the documented rights', async () => {
+  test('needs no more than the documented rights', async () => {
     await makeUser([fixture.server], 'joiner', documentedPermissions(fixture.prefix));
     const connection = { host: '127.0.0.1', port: fixture.server.port, username: 'joiner', password: 'secret' };
     const [mine, theirs] = [fixture.client({ connection }), fixture.client({ connection })];

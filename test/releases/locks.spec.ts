@@ -35,7 +35,7 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
 
   describeWithRedisServer(`Locks on ${topology}:`, () => {
     describeBothWays(topology, ({ release, first, second, servers, queued }) => {
-      test.each([{}, { prefix: 'my-app:v1.locks' }])('case 55: any key is exclusive, with %j', async (options) => {
+      test.each([{}, { prefix: 'my-app:v1.locks' }])('any key is exclusive, with %j', async (options) => {
         const [holder, other] = [first.client(options), second.client(options)];
         for (const key of KEYS) {
           const lock = await holder.acquire(key);

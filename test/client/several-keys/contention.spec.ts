@@ -16,7 +16,7 @@ describeWithRedisServer('Several keys under contention', () => {
   }
 
   test.each([1, 2, 5])(
-    'case 48: do not deadlock with [a, b] against [b, a], a hundred times in %s clients',
+    'do not deadlock with [a, b] against [b, a], a hundred times in %s clients',
     async (count) => {
       const all = await clients(count);
       const acquired = all.map((client) => recordEvents(client, 'acquired'));

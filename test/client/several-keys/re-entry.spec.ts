@@ -12,7 +12,7 @@ import { Inside } from './opposed.js';
 describeWithRedisServer('Several keys inside other locks', () => {
   const fixture = LockFixture.use();
 
-  test('case 23: re-enter the key that the caller holds, and acquire the others', async () => {
+  test('re-enter the key that the caller holds, and acquire the others', async () => {
     const client = fixture.client();
     await client.run('b', async (outer) => {
       await client.run(['a', 'b'], async (inner) => {
@@ -29,7 +29,7 @@ describeWithRedisServer('Several keys inside other locks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 23: let a nested call re-enter one of them with the same token, and stay held afterwards', async () => {
+  test('let a nested call re-enter one of them with the same token, and stay held afterwards', async () => {
     const client = fixture.client();
     const acquired = recordEvents(client, 'acquired');
     await client.run(['a', 'b'], async (outer) => {
@@ -45,7 +45,7 @@ describeWithRedisServer('Several keys inside other locks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 25: make parallel nested calls exclude each other, whatever the order of their keys', async () => {
+  test('make parallel nested calls exclude each other, whatever the order of their keys', async () => {
     const client = fixture.client();
     const inside = new Inside();
     await client.run(['a', 'b'], async () => {

@@ -64,7 +64,7 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 48: throw a LockBusyError that names the busy key, and leave the others free', async () => {
+  test('throw a LockBusyError that names the busy key, and leave the others free', async () => {
     const [client, other] = [fixture.client(), fixture.client()];
     const held = await other.acquire('b');
     const refused = recordEvents(client, 'refused');
@@ -84,7 +84,7 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 48: stay free while the caller waits for a busy one, and are then all acquired', async () => {
+  test('stay free while the caller waits for a busy one, and are then all acquired', async () => {
     const [client, other] = [fixture.client(), fixture.client()];
     const held = await other.acquire('b');
     const waiting = client.acquire(['a', 'b', 'c'], { wait: '30s' });

@@ -9,11 +9,11 @@ import { opposedPairs } from './opposed.js';
 
 /** What several keys do on every store. `make` gives a client that is connected. */
 function severalKeys(make: () => Promise<LockClient>): void {
-  test('case 48: do not deadlock with [a, b] against [b, a], a hundred times', async () => {
+  test('do not deadlock with [a, b] against [b, a], a hundred times', async () => {
     expect(await opposedPairs([await make(), await make()])).toEqual({ calls: 200, most: 1 });
   }, 180_000);
 
-  test('case 48: stay free while one is busy, and all go to a caller that waits', async () => {
+  test('stay free while one is busy, and all go to a caller that waits', async () => {
     const [client, other] = [await make(), await make()];
     const held = await other.acquire('b');
     const error = await rejection(client.acquire(['a', 'b', 'c'], { wait: 0 }));
@@ -76,7 +76,7 @@ describeWithRedisServer('Several keys of a Cluster, in different slots', () => {
     return client;
   });
 
-  test('case 42: can be locked together in one slot or in several', async () => {
+  test('can be locked together in one slot or in several', async () => {
     const slots = ['a', 'b', 'c'].map((key) => fixture.slotOf(key));
     expect(new Set(slots).size).toBe(3);
     const client = fixture.client();

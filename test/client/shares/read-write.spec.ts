@@ -47,7 +47,7 @@ describeWithRedisServer('A read/write lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 50: a writer that waits stops new readers, and is not starved by them', async () => {
+  test('a writer that waits stops new readers, and is not starved by them', async () => {
     const [mine, theirs] = twoNodes();
     await haveListened(async () => mine.inspect(), mine.write, theirs.write);
     const reader = await mine.read.acquire();
@@ -171,7 +171,7 @@ describe('A read/write lock (leases and commands)', () => {
 
   const twoNodes = () => locksOf(fixture);
 
-  test("case 50: keeps a reader's longer lease when a reader with a short lease leaves", async () => {
+  test("keeps a reader's longer lease when a reader with a short lease leaves", async () => {
     const [mine, theirs] = twoNodes();
     const long = await mine.read.acquire({ ttl: '60s' });
     const short = await theirs.read.acquire({ ttl: 1_000 });

@@ -89,7 +89,7 @@ describeWithRedisServer('A semaphore that is used wrongly', () => {
 describeWithRedisServer('Semaphores and read/write locks of a user with the documented rights', () => {
   const fixture = LockFixture.use();
 
-  test('case 47: work without any command being denied', async () => {
+  test('work without any command being denied', async () => {
     await makeUser([fixture.server], 'locks', documentedPermissions(fixture.prefix));
     const connection = { host: '127.0.0.1', port: fixture.server.port, username: 'locks', password: 'secret' };
     const [one, other] = [fixture.client({ connection }), fixture.client({ connection })];

@@ -36,7 +36,7 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test("case 49: grants 5 of one client's 20 requests at a limit of 5", async () => {
+  test("grants 5 of one client's 20 requests at a limit of 5", async () => {
     const [semaphore] = twoNodes(5);
     const got = await Promise.all(Array.from({ length: 20 }, async () => semaphore.tryAcquire()));
     expect(got.filter((lock) => lock !== null)).toHaveLength(5);
@@ -45,7 +45,7 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 49: frees only the permit of a dead holder, after its lease, and grants it to a waiter', async () => {
+  test('frees only the permit of a dead holder, after its lease, and grants it to a waiter', async () => {
     const [mine, theirs] = twoNodes(2);
     const kept = await mine.acquire({ ttl: MINUTE });
     const dies = fixture.process(new URL('./permit-holder.mjs', import.meta.url), {

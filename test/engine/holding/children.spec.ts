@@ -8,7 +8,7 @@ import { LockFixture } from '../../support/lock-fixture.js';
 describeWithRedisServer('Re-entry: nested calls that are not awaited', () => {
   const fixture = LockFixture.use();
 
-  test('case 26: a child that requests the lock after it has ended acquires it again', async () => {
+  test('a child that requests the lock after it has ended acquires it again', async () => {
     const client = fixture.client();
     const ended = deferred();
     let child: Promise<number> | undefined;
@@ -22,7 +22,7 @@ describeWithRedisServer('Re-entry: nested calls that are not awaited', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 26: a child that requests the lock after it has ended waits for the new holder', async () => {
+  test('a child that requests the lock after it has ended waits for the new holder', async () => {
     const client = fixture.client();
     const ended = deferred();
     const steps: string[] = [];
@@ -41,7 +41,7 @@ describeWithRedisServer('Re-entry: nested calls that are not awaited', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 26: a child that enters before the parent ends keeps the lock until it ends too', async () => {
+  test('a child that enters before the parent ends keeps the lock until it ends too', async () => {
     const client = fixture.client();
     const [entered, finish] = [deferred(), deferred()];
     let child: Promise<number> | undefined;
@@ -62,7 +62,7 @@ describeWithRedisServer('Re-entry: nested calls that are not awaited', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 26: a child that waits for its turn inside a lock that ends meanwhile acquires it again', async () => {
+  test('a child that waits for its turn inside a lock that ends meanwhile acquires it again', async () => {
     const client = fixture.client();
     const [entered, finish] = [deferred(), deferred()];
     const children: Promise<number>[] = [];

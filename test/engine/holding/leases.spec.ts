@@ -10,7 +10,7 @@ import { waitFor } from '../../support/wait-for.js';
 describe('Holding: each caller gets its own lease', () => {
   const fixture = VirtualFixture.use();
 
-  test('case 16: a short lease after a long one in the same process stays short, also after renewals', async () => {
+  test('a short lease after a long one in the same process stays short, also after renewals', async () => {
     const client = fixture.client();
     const long = await client.acquire('order', { ttl: '1h' });
     await long.extend('2h');
@@ -29,7 +29,7 @@ describe('Holding: each caller gets its own lease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 16: a long lease after a short one in the same process is long from the start', async () => {
+  test('a long lease after a short one in the same process is long from the start', async () => {
     const client = fixture.client();
     const short = await client.acquire('order', { ttl: '2s' });
     const acquiring = client.acquire('order', { ttl: '1h', wait: '1m' });
@@ -43,7 +43,7 @@ describe('Holding: each caller gets its own lease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 16: a fixed lease after a renewed one is not renewed, and expires', async () => {
+  test('a fixed lease after a renewed one is not renewed, and expires', async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');
     const renewed = await client.acquire('order', { ttl: '2s' });
@@ -59,7 +59,7 @@ describe('Holding: each caller gets its own lease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 16: a lock without minHold after one with it is free as soon as it is released', async () => {
+  test('a lock without minHold after one with it is free as soon as it is released', async () => {
     const client = fixture.client();
     const resting = await client.acquire('order', { ttl: '1m', minHold: '1m' });
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' });
@@ -70,7 +70,7 @@ describe('Holding: each caller gets its own lease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 16: locks that are renewed together each keep their own lease', async () => {
+  test('locks that are renewed together each keep their own lease', async () => {
     const client = fixture.client();
     const leases = { long: 2_550, middle: 2_400, short: 2_250 };
     const locks = await Promise.all(Object.entries(leases).map(async ([key, ttl]) => client.acquire(key, { ttl })));
@@ -83,7 +83,7 @@ describe('Holding: each caller gets its own lease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 17: extend reports a loss after the lease has expired, and the key stays free', async () => {
+  test('extend reports a loss after the lease has expired, and the key stays free', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: 300, renew: false });
     await waitFor(async () => fixture.isFree('order'));
@@ -121,7 +121,7 @@ describe('Holding: a lease counts from when its command was sent', () => {
 describeWithRedisServer('Holding: a lease that has ended on a real server', () => {
   const fixture = LockFixture.use();
 
-  test('case 17: a renewal that arrives after the release does not restore the lock', async () => {
+  test('a renewal that arrives after the release does not restore the lock', async () => {
     const client = fixture.client();
     const log = await fixture.commandLog();
     const lock = await client.acquire('order', { ttl: '1m', renew: 100 });
@@ -136,7 +136,7 @@ describeWithRedisServer('Holding: a lease that has ended on a real server', () =
     await fixture.expectNothingLeft();
   });
 
-  test('case 17: a renewal that arrives under the next holder leaves that holder and its lease untouched', async () => {
+  test('a renewal that arrives under the next holder leaves that holder and its lease untouched', async () => {
     const client = fixture.client();
     const log = await fixture.commandLog();
     const lock = await client.acquire('order', { ttl: '1m', renew: 100 });
@@ -154,7 +154,7 @@ describeWithRedisServer('Holding: a lease that has ended on a real server', () =
     await fixture.expectNothingLeft();
   });
 
-  test('case 17: extend reports a loss when the lock is missing in Redis, and the key stays free', async () => {
+  test('extend reports a loss when the lock is missing in Redis, and the key stays free', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '1m' });
     await fixture.redis.del(fixture.redisKey('order'));

@@ -10,7 +10,7 @@ import { waitFor } from '../../support/wait-for.js';
 describe('Holding: a lock that is lost', () => {
   const fixture = VirtualFixture.use();
 
-  test('case 11: the signal aborts at the next renewal after the key is deleted', async () => {
+  test('the signal aborts at the next renewal after the key is deleted', async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');
     const outcome = rejection(
@@ -40,7 +40,7 @@ describe('Holding: a lock that is lost', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 11: the signal aborts at the next renewal if the key has another owner, whose lock stays untouched', async () => {
+  test('the signal aborts at the next renewal if the key has another owner, whose lock stays untouched', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '3s' });
     const log = await fixture.commandLog();
@@ -54,7 +54,7 @@ describe('Holding: a lock that is lost', () => {
     expect(await fixture.lease('order')).toBe(-1);
   });
 
-  test('case 13: work that starves the timers beyond the lease sees the loss on its next line', async () => {
+  test('work that starves the timers beyond the lease sees the loss on its next line', async () => {
     const [client, rival] = [fixture.client(), fixture.client()];
     const error = await rejection(
       client.run(
@@ -81,7 +81,7 @@ describe('Holding: a lock that is lost', () => {
     { ttl: '10s', why: 'is longer than maxHold' },
     { ttl: '2s', why: 'is shorter and renewed' },
   ] as const)(
-    'case 14: work that never returns, and whose lease $why, loses the lock at maxHold, with an aborted signal and an event',
+    'work that never returns, and whose lease $why, loses the lock at maxHold, with an aborted signal and an event',
     async ({ ttl }) => {
       const [client, next] = [fixture.client(), fixture.client()];
       const lost = recordEvents(client, 'lost');
@@ -103,7 +103,7 @@ describe('Holding: a lock that is lost', () => {
     },
   );
 
-  test('case 18: work that ends after its lease is reported as lost everywhere, even if Redis does not reply to the release', async () => {
+  test('work that ends after its lease is reported as lost everywhere, even if Redis does not reply to the release', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     let restore!: () => void;
     const error = await rejection(
@@ -122,25 +122,22 @@ describe('Holding: a lock that is lost', () => {
     await fixture.expectNothingLeft();
   });
 
-  test.each(['is down', 'hangs'])(
-    'case 12: the signal aborts while a Redis that %s still keeps the lease',
-    async (why) => {
-      const client = fixture.client({ commandTimeout: 300 });
-      const lock = await client.acquire('order', { ttl: '1500ms' });
-      const deadline = fixture.now + lock.remaining;
-      const restore = why === 'hangs' ? fixture.cutOff(client) : fixture.stopServers();
+  test.each(['is down', 'hangs'])('the signal aborts while a Redis that %s still keeps the lease', async (why) => {
+    const client = fixture.client({ commandTimeout: 300 });
+    const lock = await client.acquire('order', { ttl: '1500ms' });
+    const deadline = fixture.now + lock.remaining;
+    const restore = why === 'hangs' ? fixture.cutOff(client) : fixture.stopServers();
 
-      const { reason } = await aborted(lock);
-      expect(reason).toBeInstanceOf(LockLostError);
-      expect(reason).toMatchObject({ reason: 'expired' });
-      expectBetween(fixture.now, deadline - 1, deadline + 1);
-      expectBetween(await fixture.lease('order'), 14, 18);
-      restore();
-      await fixture.expectNothingLeft();
-    },
-  );
+    const { reason } = await aborted(lock);
+    expect(reason).toBeInstanceOf(LockLostError);
+    expect(reason).toMatchObject({ reason: 'expired' });
+    expectBetween(fixture.now, deadline - 1, deadline + 1);
+    expectBetween(await fixture.lease('order'), 14, 18);
+    restore();
+    await fixture.expectNothingLeft();
+  });
 
-  test('case 12: a client with holders and waiters closes within commandTimeout while Redis is down', async () => {
+  test('a client with holders and waiters closes within commandTimeout while Redis is down', async () => {
     const client = fixture.client({ commandTimeout: 200 });
     await client.acquire('order', { ttl: '1m' });
     const waiting = rejection(client.acquire('order', { wait: '1m' }));
@@ -154,7 +151,7 @@ describe('Holding: a lock that is lost', () => {
 describeWithRedisServer('Holding: a lock that is lost on a real server', () => {
   const fixture = LockFixture.use();
 
-  test('case 11: a release before the next renewal reports the loss if the key has another owner, whose lock stays untouched', async () => {
+  test('a release before the next renewal reports the loss if the key has another owner, whose lock stays untouched', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '1m' });
     const theirs = await fixture.replaceHolder('order');
@@ -163,7 +160,7 @@ describeWithRedisServer('Holding: a lock that is lost on a real server', () => {
     expect(await fixture.lease('order')).toBe(-1);
   });
 
-  test('case 14: work that blocks the event loop beyond maxHold sees the loss on its next line', async () => {
+  test('work that blocks the event loop beyond maxHold sees the loss on its next line', async () => {
     const client = fixture.client();
     const error = await rejection(
       client.run(

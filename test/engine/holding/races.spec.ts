@@ -44,7 +44,7 @@ describe('Races between callers', () => {
   });
 
   test.each([{ renew: false }, { renew: true, minHold: '1m' as const }])(
-    'case 26: a nested call that sends a command while the outer work ends runs under a held lock: %o',
+    'a nested call that sends a command while the outer work ends runs under a held lock: %o',
     async (options) => {
       const store = new MemoryLockStore();
       const [locks, others] = [open({ store }), open({ store })];
@@ -65,7 +65,7 @@ describe('Races between callers', () => {
     },
   );
 
-  test('case 24: a handle does not pass the scopes of the acquiring request to another request that runs in it', async () => {
+  test('a handle does not pass the scopes of the acquiring request to another request that runs in it', async () => {
     const locks = open();
     const handle = deferred<LockHandle>();
     const leave = deferred();
@@ -80,7 +80,7 @@ describe('Races between callers', () => {
     await leader.release();
   });
 
-  test('case 23: work that a handle runs inside another lock can re-enter both locks', async () => {
+  test('work that a handle runs inside another lock can re-enter both locks', async () => {
     const locks = open();
     const handle = await locks.acquire('a');
     const inner = async (): Promise<string[]> => [currentLock('a').key, currentLock('b').key];
@@ -89,7 +89,7 @@ describe('Races between callers', () => {
     await handle.release();
   });
 
-  test('case 12: releasing a lock in the listener for its failed renewal causes no unhandled rejection', async () => {
+  test('releasing a lock in the listener for its failed renewal causes no unhandled rejection', async () => {
     const store = new StallingStore();
     const locks = open({ store });
     const [first, second] = [await locks.acquire('a', { ttl: '2s' }), await locks.acquire('b', { ttl: '2s' })];
@@ -105,7 +105,7 @@ describe('Races between callers', () => {
     expect(await Promise.all([first.release(), second.release()])).toEqual(['released', 'released']);
   });
 
-  test('case 4: a caller behind one that waits for an unreachable store gets unavailable, not busy', async () => {
+  test('a caller behind one that waits for an unreachable store gets unavailable, not busy', async () => {
     const store = new StallingStore();
     const locks = open({ store });
     store.silent = true;
@@ -118,7 +118,7 @@ describe('Races between callers', () => {
     await waiting;
   });
 
-  test("case 16: a nested call with another ttl restarts the outer lock's fixed lease with the outer ttl", async () => {
+  test("a nested call with another ttl restarts the outer lock's fixed lease with the outer ttl", async () => {
     const locks = open();
     const lock = await locks.acquire('a', { renew: false, ttl: '2s' });
     await lock.run(async () => locks.run('a', () => expect(lock.remaining).toBeLessThanOrEqual(2_000), { ttl: '1h' }));
@@ -140,7 +140,7 @@ describe('Races between callers', () => {
     expect(inside).toBe(2);
   });
 
-  test('case 14: a logger that throws does not prevent the loss of a lock or the abort of its signal', async () => {
+  test('a logger that throws does not prevent the loss of a lock or the abort of its signal', async () => {
     const logger = {
       warn: (): never => {
         throw new Error('no disk');
@@ -152,7 +152,7 @@ describe('Races between callers', () => {
     expect(await lock.release()).toBe('lost');
   });
 
-  test('case 21: extend rejects if the handle is released meanwhile', async () => {
+  test('extend rejects if the handle is released meanwhile', async () => {
     const locks = open();
     const lock = await locks.acquire('a');
     const extended = lock.extend('1m');
@@ -160,7 +160,7 @@ describe('Races between callers', () => {
     await expect(extended).rejects.toMatchObject({ code: expect.stringMatching(/LOCK_ARGUMENT|LOCK_LOST/) });
   });
 
-  test('case 29: an override whose decorator is below another decorator takes only its own lock', async () => {
+  test('an override whose decorator is below another decorator takes only its own lock', async () => {
     const Wrap: MethodDecorator = (_, __, descriptor: PropertyDescriptor) => {
       const original = descriptor.value as (...args: unknown[]) => unknown;
       descriptor.value = function (this: unknown, ...args: unknown[]) {

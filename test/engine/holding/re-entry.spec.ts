@@ -9,7 +9,7 @@ import { deferred } from '../../support/wait-for.js';
 describeWithRedisServer('Re-entry', () => {
   const fixture = LockFixture.use();
 
-  test('case 23: the outer call keeps the lock and continues when the inner work throws', async () => {
+  test('the outer call keeps the lock and continues when the inner work throws', async () => {
     const client = fixture.client();
     const own = new Error('Inner');
     const value = await client.run('order', async (a) => {
@@ -22,7 +22,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 23: three levels with another key in between create one hold per key', async () => {
+  test('three levels with another key in between create one hold per key', async () => {
     const client = fixture.client();
     await client.run('order', async (a) =>
       client.run('stock', async () =>
@@ -36,7 +36,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 23: a nested call rejects if the outer lock is lost, and does not acquire it again', async () => {
+  test('a nested call rejects if the outer lock is lost, and does not acquire it again', async () => {
     const client = fixture.client();
     const error = await rejection(
       client.run('order', async (lock) => {
@@ -54,7 +54,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 23: a nested call with reentrant: false waits like any other caller', async () => {
+  test('a nested call with reentrant: false waits like any other caller', async () => {
     const client = fixture.client();
     await client.run('order', async () => {
       const error = await rejection(client.run('order', () => 'never', { reentrant: false, wait: 0 }));
@@ -91,7 +91,7 @@ describeWithRedisServer('Re-entry', () => {
     }
   }
 
-  test('case 24: requests on one service object exclude each other', async () => {
+  test('requests on one service object exclude each other', async () => {
     const service = new OrderService(fixture.client());
     await Promise.all(Array.from({ length: 20 }, async () => service.buy()));
     expect(service.most).toBe(1);
@@ -99,7 +99,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 24: a request waits until the request that holds the lock has ended', async () => {
+  test('a request waits until the request that holds the lock has ended', async () => {
     const client = fixture.client();
     const [inside, finish] = [deferred(), deferred()];
     const steps: string[] = [];
@@ -119,7 +119,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 24: requests that inherit the context of a lock that has ended exclude each other', async () => {
+  test('requests that inherit the context of a lock that has ended exclude each other', async () => {
     const client = fixture.client();
     const service = new OrderService(client);
     const late = deferred();
@@ -135,7 +135,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 25: two nested calls in Promise.all run one after the other', async () => {
+  test('two nested calls in Promise.all run one after the other', async () => {
     const client = fixture.client();
     const steps: string[] = [];
     const b = async (name: string): Promise<unknown> =>
@@ -154,7 +154,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 25: two parallel nested calls that each nest again run one after the other, without a deadlock', async () => {
+  test('two parallel nested calls that each nest again run one after the other, without a deadlock', async () => {
     const client = fixture.client();
     const steps: string[] = [];
     const b = async (name: string): Promise<unknown> =>
@@ -168,7 +168,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 25: the second of two nested calls gets busy if it does not wait', async () => {
+  test('the second of two nested calls gets busy if it does not wait', async () => {
     const client = fixture.client();
     const first = deferred();
     await client.run('order', async () => {
@@ -203,7 +203,7 @@ describe('Re-entry across the locking APIs', () => {
   const way = (name: string): (typeof ways)[string] => ways[name] as (typeof ways)[string];
 
   test.each(nestings)(
-    'case 23: %s with a nested %s on the same key does not deadlock, and keeps its token afterwards',
+    '%s with a nested %s on the same key does not deadlock, and keeps its token afterwards',
     async (outer, inner) => {
       const client = fixture.client();
       const log = await fixture.commandLog();

@@ -21,7 +21,7 @@ describeWithRedisServer('Releasing: when a process ends', () => {
       .trim()
       .split('\n').length;
 
-  test('case 22: SIGTERM during the work drains, releases and closes, in this order', async () => {
+  test('SIGTERM during the work drains, releases and closes, in this order', async () => {
     const before = await connections();
     const process = await holder();
     process.kill('SIGTERM');
@@ -50,7 +50,7 @@ describeWithRedisServer('Releasing: when a process ends', () => {
     expect(process.errors).toBe('');
   });
 
-  test('case 22: SIGTERM aborts the signal of work that outlasts the drain, and frees the key before the lease expires', async () => {
+  test('SIGTERM aborts the signal of work that outlasts the drain, and frees the key before the lease expires', async () => {
     const next = fixture.client();
     const process = await holder({ ttl: '10m', drain: 300, stubborn: true });
     const waiting = next.acquire('order', { ttl: '1m', wait: '1m' });
@@ -67,7 +67,7 @@ describeWithRedisServer('Releasing: when a process ends', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 22: SIGKILL of a holder without waiters frees the key when the lease expires', async () => {
+  test('SIGKILL of a holder without waiters frees the key when the lease expires', async () => {
     const process = await holder({ ttl: '2s' });
     await fixture.untilRenewed('order', 1);
     process.kill('SIGKILL');

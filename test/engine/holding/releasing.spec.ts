@@ -13,7 +13,7 @@ describe('Releasing', () => {
   const short = { ttl: '400ms', renew: false } as const;
   const untilFree = async (): Promise<unknown> => waitFor(async () => fixture.isFree('order'));
 
-  test('case 18: a release after the lease has expired returns lost quickly if the key is free', async () => {
+  test('a release after the lease has expired returns lost quickly if the key is free', async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');
     const released = recordEvents(client, 'released');
@@ -27,7 +27,7 @@ describe('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 18: a release after the lease has expired returns lost quickly, and leaves the new holder untouched', async () => {
+  test('a release after the lease has expired returns lost quickly, and leaves the new holder untouched', async () => {
     const [client, next] = [fixture.client(), fixture.client()];
     const lock = await client.acquire('order', short);
     const theirs = await next.acquire('order', { ttl: '1m', wait: '1m' });
@@ -42,7 +42,7 @@ describe('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 18: work that returns after its lease rejects with a LockLostError that carries the value', async () => {
+  test('work that returns after its lease rejects with a LockLostError that carries the value', async () => {
     const error = await rejection(
       fixture.client().run('order', async () => (await untilFree(), { paid: true }), short),
     );
@@ -51,7 +51,7 @@ describe('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test("case 18: work that returns after its lease resolves with onLost: 'warn', and emits one event", async () => {
+  test("work that returns after its lease resolves with onLost: 'warn', and emits one event", async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');
     const value = await client.run('order', async () => (await untilFree(), 'paid'), { ...short, onLost: 'warn' });
@@ -61,7 +61,7 @@ describe('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 18: work that throws after its lease rejects with its own error', async () => {
+  test('work that throws after its lease rejects with its own error', async () => {
     const own = new Error('Out of stock');
     const work = async (): Promise<never> => {
       await untilFree();
@@ -72,7 +72,7 @@ describe('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 20: run resolves in time when Redis hangs at the release, and the lock is released later', async () => {
+  test('run resolves in time when Redis hangs at the release, and the lock is released later', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     const released = recordEvents(client, 'released');
     let returnedAt = 0;
@@ -95,7 +95,7 @@ describe('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 20: a release returns unknown in time when Redis is unreachable, and completes once Redis is back', async () => {
+  test('a release returns unknown in time when Redis is unreachable, and completes once Redis is back', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     const lock = await client.acquire('order', { ttl: '1m' });
     const restore = fixture.stopServers();
@@ -109,7 +109,7 @@ describe('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test("case 20: a handle's release returns unknown in time when Redis hangs, and does not throw", async () => {
+  test("a handle's release returns unknown in time when Redis hangs, and does not throw", async () => {
     const client = fixture.client({ commandTimeout: 300 });
     const lock = await client.acquire('order', { ttl: '1m' });
     const restore = fixture.cutOff(client);
@@ -120,7 +120,7 @@ describe('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 21: a second release changes nothing, even if the key has a new owner', async () => {
+  test('a second release changes nothing, even if the key has a new owner', async () => {
     const client = fixture.client();
     const released = recordEvents(client, 'released');
     const lock = await client.acquire('order', { ttl: '1m' });
@@ -137,7 +137,7 @@ describe('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 21: a manual release inside run, or before the end of await using, releases only once', async () => {
+  test('a manual release inside run, or before the end of await using, releases only once', async () => {
     const client = fixture.client();
     const log = await fixture.commandLog();
     expect(await client.run('order', async (lock: LockHandle) => lock.release())).toBe('released');
@@ -153,7 +153,7 @@ describe('Releasing', () => {
 describeWithRedisServer('Releasing on a real server', () => {
   const fixture = LockFixture.use();
 
-  test('case 18: a release returns lost if the lock vanished early, and leaves the new holder untouched', async () => {
+  test('a release returns lost if the lock vanished early, and leaves the new holder untouched', async () => {
     const [client, next] = [fixture.client(), fixture.client()];
     const lost = recordEvents(client, 'lost');
     const lock = await client.acquire('order', { ttl: '1m' });
@@ -171,7 +171,7 @@ describeWithRedisServer('Releasing on a real server', () => {
     ['an Error', new Error('Out of stock')],
     ['a text', 'Out of stock'],
     ['undefined', undefined],
-  ])('case 19: work that throws %s rejects with that value when the release cannot reach Redis', async (_, own) => {
+  ])('work that throws %s rejects with that value when the release cannot reach Redis', async (_, own) => {
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
     const released = recordEvents(client, 'released');
     const outcome = await rejection(
@@ -184,7 +184,7 @@ describeWithRedisServer('Releasing on a real server', () => {
     expect(released).toEqual([expect.objectContaining({ outcome: 'unknown' })]);
   });
 
-  test('case 19: work that throws rejects with its own error when Redis refuses the release', async () => {
+  test('work that throws rejects with its own error when Redis refuses the release', async () => {
     const client = fixture.client();
     const own = new Error('Out of stock');
     const outcome = await rejection(
@@ -196,7 +196,7 @@ describeWithRedisServer('Releasing on a real server', () => {
     expect(outcome).toBe(own);
   });
 
-  test('case 21: releasing a nested handle twice leaves the outer lock held', async () => {
+  test('releasing a nested handle twice leaves the outer lock held', async () => {
     const client = fixture.client();
     await client.run('order', async (outer) => {
       const inner = await client.acquire('order');

@@ -12,7 +12,7 @@ import { waitFor } from '../../support/wait-for.js';
 describe('Holding: renewal', () => {
   const fixture = VirtualFixture.use();
 
-  test('case 9: work that takes longer than its lease keeps the lock to its end, and excludes other callers', async () => {
+  test('work that takes longer than its lease keeps the lock to its end, and excludes other callers', async () => {
     const [client, rival] = [fixture.client(), fixture.client()];
     const lost = recordEvents(client, 'lost');
     const attempts: unknown[] = [];
@@ -38,7 +38,7 @@ describe('Holding: renewal', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 11: with "renew" as a duration, a deleted key is noticed within that time', async () => {
+  test('with "renew" as a duration, a deleted key is noticed within that time', async () => {
     const lock = await fixture.client().acquire('order', { ttl: '1h', renew: 100 });
     await fixture.untilRenewed('order', 3);
     await fixture.redis.del(fixture.redisKey('order'));
@@ -47,7 +47,7 @@ describe('Holding: renewal', () => {
     expectBetween(ms, 90, 102);
   });
 
-  test('case 10: the lock keeps its owner while all connections are killed repeatedly for longer than a lease', async () => {
+  test('the lock keeps its owner while all connections are killed repeatedly for longer than a lease', async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');
     const lock = await client.acquire('order', { ttl: '30s' });
@@ -69,22 +69,19 @@ describe('Holding: renewal', () => {
     await fixture.expectNothingLeft();
   });
 
-  test.each([500, 300])(
-    'case 15: a lease of %i ms is renewed after about a third of it, and no more often',
-    async (ttl) => {
-      const client = fixture.client();
-      const log = await fixture.commandLog();
-      const lock = await client.acquire('order', { ttl });
-      await fixture.sleep(2.1 * ttl);
-      const times = (await log.calls()).map(({ at }) => at);
-      expect(times).toHaveLength(1 + 6);
-      for (const [n, at] of times.slice(1).entries()) expectBetween(at - (times[n] ?? NaN), ttl / 3 - 3, ttl / 3 + 3);
-      expect(await lock.release()).toBe('released');
-      await fixture.expectNothingLeft();
-    },
-  );
+  test.each([500, 300])('a lease of %i ms is renewed after about a third of it, and no more often', async (ttl) => {
+    const client = fixture.client();
+    const log = await fixture.commandLog();
+    const lock = await client.acquire('order', { ttl });
+    await fixture.sleep(2.1 * ttl);
+    const times = (await log.calls()).map(({ at }) => at);
+    expect(times).toHaveLength(1 + 6);
+    for (const [n, at] of times.slice(1).entries()) expectBetween(at - (times[n] ?? NaN), ttl / 3 - 3, ttl / 3 + 3);
+    expect(await lock.release()).toBe('released');
+    await fixture.expectNothingLeft();
+  });
 
-  test.each([50, 20, 5])('case 15: a lease of %i ms causes no tight loop, whether or not it is lost', async (ttl) => {
+  test.each([50, 20, 5])('a lease of %i ms causes no tight loop, whether or not it is lost', async (ttl) => {
     const client = fixture.client();
     await connected(client);
     const log = await fixture.commandLog();
@@ -93,7 +90,7 @@ describe('Holding: renewal', () => {
   });
 
   test.each([2, 1])(
-    'case 15: a lease of %i ms, which expires before it can be used, is refused and retried at a moderate rate',
+    'a lease of %i ms, which expires before it can be used, is refused and retried at a moderate rate',
     async (ttl) => {
       const client = fixture.client();
       const log = await fixture.commandLog();
@@ -105,7 +102,7 @@ describe('Holding: renewal', () => {
     },
   );
 
-  test('case 15: renewals of a short lease that fail at once are retried at a moderate rate until it expires', async () => {
+  test('renewals of a short lease that fail at once are retried at a moderate rate until it expires', async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');
     await client.acquire('order', { ttl: '2s' });
@@ -123,7 +120,7 @@ describe('Holding: renewal', () => {
 describeWithRedisServer('Holding: renewal on a real server', () => {
   const fixture = LockFixture.use();
 
-  test('case 11: with "renew" as a duration, a deleted key is noticed', async () => {
+  test('with "renew" as a duration, a deleted key is noticed', async () => {
     const client = fixture.client();
     const log = await fixture.commandLog();
     const lock = await client.acquire('order', { ttl: '1h', renew: 100 });
@@ -133,7 +130,7 @@ describeWithRedisServer('Holding: renewal on a real server', () => {
     expect(lock.lost).toMatchObject({ reason: 'taken' });
   });
 
-  test('case 10: a renewal whose reply is lost with its connection is retried, and the lock stays held', async () => {
+  test('a renewal whose reply is lost with its connection is retried, and the lock stays held', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     // Otherwise the inbox would open meanwhile, and its reply would be the one that is lost.
     await openInboxes(fixture, client);

@@ -7,7 +7,7 @@ import { describeWithRedisServer } from '../../support/redis.js';
 describeWithRedisServer('Holding: Redis is unreachable', () => {
   const fixture = LockFixture.use();
 
-  test('case 12: the signal aborts when Redis hangs during the work, and the work sees the loss', async () => {
+  test('the signal aborts when Redis hangs during the work, and the work sees the loss', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     const error = await rejection(
       client.run(
@@ -25,7 +25,7 @@ describeWithRedisServer('Holding: Redis is unreachable', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 12: a client with holders and waiters can close while Redis is down', async () => {
+  test('a client with holders and waiters can close while Redis is down', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 200 });
     await client.acquire('order', { ttl: '1m' });
     const waiting = rejection(client.acquire('order', { wait: '1m' }));
@@ -35,7 +35,7 @@ describeWithRedisServer('Holding: Redis is unreachable', () => {
   });
 
   test.each(['kill', 'pause'] as const)(
-    'case 12: a process that holds, waits, renews and releases exits by itself without a crash when Redis is gone (%s)',
+    'a process that holds, waits, renews and releases exits by itself without a crash when Redis is gone (%s)',
     async (disaster) => {
       const process = fixture.process(new URL('./out-of-reach.mjs', import.meta.url), {});
       await process.waitForEvent('holding');
@@ -57,7 +57,7 @@ describeWithRedisServer('Holding: Redis is unreachable', () => {
     },
   );
 
-  test('case 12: the process in the tests above does exit with an error on an unhandled rejection', async () => {
+  test('the process in the tests above does exit with an error on an unhandled rejection', async () => {
     const process = fixture.process(new URL('./out-of-reach.mjs', import.meta.url), { unhandled: true });
     expect(await process.exit()).toEqual({ code: 1, signal: null });
     expect(process.errors).toMatch(/nobody handles this/);

@@ -12,7 +12,7 @@ import { LockFixture } from '../../support/lock-fixture.js';
 describeWithRedisServer('Acquiring: lost and late replies', () => {
   const fixture = LockFixture.use();
 
-  test('case 1: resending an acquire whose reply was lost creates one hold, which one release frees', async () => {
+  test('resending an acquire whose reply was lost creates one hold, which one release frees', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const log = await fixture.commandLog();
     proxy.dropAnswer();
@@ -27,7 +27,7 @@ describeWithRedisServer('Acquiring: lost and late replies', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 1: resending an acquire whose reply is late creates one hold, which one release frees', async () => {
+  test('resending an acquire whose reply is late creates one hold, which one release frees', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: '1s' });
     const log = await fixture.commandLog();
     proxy.hold('answers', 'messages');
@@ -43,7 +43,7 @@ describeWithRedisServer('Acquiring: lost and late replies', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 1: resending a release whose reply was lost returns released, and leaves a new owner untouched', async () => {
+  test('resending a release whose reply was lost returns released, and leaves a new owner untouched', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const next = fixture.client();
     const lock = await client.acquire('order', { ttl: '1m' });
@@ -58,7 +58,7 @@ describeWithRedisServer('Acquiring: lost and late replies', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 2: an abort during the acquire rejects at once, and the key is free a round trip later', async () => {
+  test('an abort during the acquire rejects at once, and the key is free a round trip later', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const caller = new AbortController();
     const reason = new Error('The caller went away');
@@ -77,7 +77,7 @@ describeWithRedisServer('Acquiring: lost and late replies', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 2: a deadline that passes during the acquire rejects as unavailable, and the key is free a round trip later', async () => {
+  test('a deadline that passes during the acquire rejects as unavailable, and the key is free a round trip later', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     proxy.hold('answers', 'messages');
 
@@ -94,7 +94,7 @@ describeWithRedisServer('Acquiring: lost and late replies', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 2: a lock is released if its command runs after the caller has given up', async () => {
+  test('a lock is released if its command runs after the caller has given up', async () => {
     const client = fixture.client();
     await connected(client);
     const caller = new AbortController();
@@ -110,7 +110,7 @@ describeWithRedisServer('Acquiring: lost and late replies', () => {
     expect(await fixture.redis.exists(`${fixture.prefix}:fence`)).toBe(1);
   });
 
-  test('case 2: a thousand callers that abort at random moments leave no key, renewal or map entry', async () => {
+  test('a thousand callers that abort at random moments leave no key, renewal or map entry', async () => {
     const client = fixture.client({ backoff: { initial: 1, max: 8 } });
     const somebody = await fixture.client().acquire('key 0', { ttl: '1m' });
     const log = await fixture.commandLog();

@@ -10,7 +10,7 @@ import { LockFixture } from '../../support/lock-fixture.js';
 describeWithRedisServer('Many callers and their leases', () => {
   const fixture = LockFixture.use();
 
-  test('case 16: 60 callers of three clients with different ttls each work under their own lease', async () => {
+  test('60 callers of three clients with different ttls each work under their own lease', async () => {
     const [holder, ...clients] = [fixture.client(), fixture.client(), fixture.client(), fixture.client()];
     await openInboxes(fixture, ...clients);
     const first = await holder.acquire('order', { ttl: '1h' });
@@ -39,7 +39,7 @@ describeWithRedisServer('Many callers and their leases', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 16: a caller with a ttl of 4 s gets that lease in Redis after a local caller with a ttl of 1 h has left', async () => {
+  test('a caller with a ttl of 4 s gets that lease in Redis after a local caller with a ttl of 1 h has left', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, client);
     const first = await holder.acquire('order', { ttl: '1m' });
@@ -58,7 +58,7 @@ describeWithRedisServer('Many callers and their leases', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 16: the next caller does not get the lease of a caller that left while its command was in flight', async () => {
+  test('the next caller does not get the lease of a caller that left while its command was in flight', async () => {
     for (let round = 0; round < 30; round++) {
       const client = fixture.client();
       const stop = new AbortController();
@@ -83,7 +83,7 @@ describeWithRedisServer('Many callers and their leases', () => {
     { first: { ttl: '20s', renew: false }, second: { ttl: '28s', renew: false }, least: 28_000 },
     { first: { ttl: '2s' }, second: { ttl: '2s', minHold: 2_800 }, least: 2_800 },
   ] as const)(
-    'case 16: the next caller has its own lease from the start when a caller with %j leaves while its command is in flight',
+    'the next caller has its own lease from the start when a caller with %j leaves while its command is in flight',
     async ({ first, second, least }) => {
       const client = fixture.client();
       await connected(client);
@@ -105,7 +105,7 @@ describeWithRedisServer('Many callers and their leases', () => {
     },
   );
 
-  test('case 16: the next local caller gets its own lease when the holder extends for 1 h just before the release', async () => {
+  test('the next local caller gets its own lease when the holder extends for 1 h just before the release', async () => {
     const client = fixture.client();
     const first = await client.acquire('order', { ttl: '5s' });
     const acquiring = client.acquire('order', { ttl: '5s', wait: '1m' });
@@ -119,7 +119,7 @@ describeWithRedisServer('Many callers and their leases', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 17: 100 locks whose leases expire go to their waiters, and no extend restores one', async () => {
+  test('100 locks whose leases expire go to their waiters, and no extend restores one', async () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     const keys = Array.from({ length: 100 }, (_, n) => `order-${n}`);
     const take = async (client: LockClient, options: object): Promise<LockHandle[]> =>
@@ -139,7 +139,7 @@ describeWithRedisServer('Many callers and their leases', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 17: renewals in flight never restore any of 100 locks that are released repeatedly', async () => {
+  test('renewals in flight never restore any of 100 locks that are released repeatedly', async () => {
     const client = fixture.client();
     const keys = Array.from({ length: 100 }, (_, n) => `order-${n}`);
     for (let round = 0; round < 5; round++) {
@@ -152,7 +152,7 @@ describeWithRedisServer('Many callers and their leases', () => {
     }
   });
 
-  test('case 20: 100 releases and 100 waiters all settle within their limits while Redis hangs', async () => {
+  test('100 releases and 100 waiters all settle within their limits while Redis hangs', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     const names = Array.from({ length: 100 }, (_, n) => `order-${n}`);
     let running = 0;

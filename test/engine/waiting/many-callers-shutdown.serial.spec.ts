@@ -16,7 +16,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
   const said = (process: ChildProcess, event: string): object[] =>
     process.events.filter((each) => each.event === event);
 
-  test('case 22: SIGTERM rejects 100 callers queued behind a local holder, releases the lock and leaves nothing behind', async () => {
+  test('SIGTERM rejects 100 callers queued behind a local holder, releases the lock and leaves nothing behind', async () => {
     const process = lockProcess({
       hold: [{ key: 'order', options: { ttl: '10m' } }],
       wait: [{ key: 'order', options: { ttl: '10m', wait: '1m' }, callers: 100 }],
@@ -38,7 +38,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
     expect(process.errors).toBe('');
   });
 
-  test('case 22: SIGTERM rejects 100 callers with their own places behind another process, and removes them from the queue', async () => {
+  test('SIGTERM rejects 100 callers with their own places behind another process, and removes them from the queue', async () => {
     const holder = fixture.client();
     const first = await holder.acquire('order', { ttl: '10m' });
     const process = lockProcess({ wait: [{ key: 'order', options: { wait: '1m', fair: true }, callers: 100 }] });
@@ -54,7 +54,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 22: when the work outlasts the drain after SIGTERM, another process gets the lock, and none of the 100 callers does', async () => {
+  test('when the work outlasts the drain after SIGTERM, another process gets the lock, and none of the 100 callers does', async () => {
     const next = fixture.client();
     const process = lockProcess({
       drain: '200ms',
@@ -74,7 +74,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 22: after SIGKILL of a holder with 100 callers, another process gets the lock by itself when the lease expires', async () => {
+  test('after SIGKILL of a holder with 100 callers, another process gets the lock by itself when the lease expires', async () => {
     const next = fixture.client();
     await openInboxes(fixture, next);
     const process = lockProcess({
@@ -99,7 +99,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 22: after SIGKILL of a process whose 100 callers are first in the queue, the next waiter gets the lock at once', async () => {
+  test('after SIGKILL of a process whose 100 callers are first in the queue, the next waiter gets the lock at once', async () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, next);
     const first = await holder.acquire('order', { ttl: '1m' });

@@ -14,7 +14,7 @@ describeWithRedisServer('Many callers that wait', () => {
   /** Waits until the connections of earlier tests have closed, and returns how many are left. */
   const onlyOurs = async (): Promise<number> => waitFor(async () => (await connections()) === 1 && 1);
 
-  test('case 7: 100 callers that wait 4 s for one key wake the process fewer than 100 times, and send at most 6 commands before they time out', async () => {
+  test('100 callers that wait 4 s for one key wake the process fewer than 100 times, and send at most 6 commands before they time out', async () => {
     const process = fixture.process(new URL('../../support/lock-process.mjs', import.meta.url), {
       wait: [{ key: 'order', options: { wait: '4s' }, callers: 100 }],
       late: true,
@@ -54,7 +54,7 @@ describeWithRedisServer('Many callers that wait', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 8: 5,000 keys that two processes request at once need only one inbox per process, and leave nothing behind', async () => {
+  test('5,000 keys that two processes request at once need only one inbox per process, and leave nothing behind', async () => {
     const before = await onlyOurs();
     const config = { keys: 5_000 };
     const processes = [0, 1].map(() => fixture.process(new URL('./crowd.mjs', import.meta.url), config));
@@ -76,7 +76,7 @@ describeWithRedisServer('Many callers that wait', () => {
     expect(await fixture.redis.pubsub('CHANNELS')).toEqual([]);
   });
 
-  test('case 8: 1,000 keys with two callers each open no inbox in a client that has never waited', async () => {
+  test('1,000 keys with two callers each open no inbox in a client that has never waited', async () => {
     const before = await onlyOurs();
     const client = fixture.client();
     await connected(client);

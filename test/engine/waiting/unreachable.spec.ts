@@ -13,14 +13,14 @@ import { waitFor } from '../../support/wait-for.js';
 describeWithRedisServer('Acquiring: Redis is unreachable', () => {
   const fixture = LockFixture.use();
 
-  test('case 4: rejects as unavailable if Redis was never reachable', async () => {
+  test('rejects as unavailable if Redis was never reachable', async () => {
     const client = fixture.client({ connection: `redis://127.0.0.1:${await freePort()}` });
     const error = await rejection(client.acquire('order', { wait: 300 }));
     expect(error).toBeInstanceOf(LockUnavailableError);
     expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', httpStatus: 503, key: 'order' });
   });
 
-  test('case 4: rejects as unavailable while Redis is down, and acquires once it is back', async () => {
+  test('rejects as unavailable while Redis is down, and acquires once it is back', async () => {
     await using server = await startRedis();
     const client = fixture.client({ connection: server.url });
     await connected(client);
@@ -34,7 +34,7 @@ describeWithRedisServer('Acquiring: Redis is unreachable', () => {
     expect(await lock.release()).toBe('released');
   });
 
-  test('case 4: releases a lock that a hanging Redis acquired anyway, as soon as Redis replies', async () => {
+  test('releases a lock that a hanging Redis acquired anyway, as soon as Redis replies', async () => {
     // Only the replies hang: Redis runs the command, but the client doesn't learn of it.
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
     proxy.hold('answers', 'messages');
@@ -48,7 +48,7 @@ describeWithRedisServer('Acquiring: Redis is unreachable', () => {
 describe('Acquiring: how long it takes to learn that Redis is unreachable', () => {
   const fixture = VirtualFixture.use();
 
-  test.each(['was never reachable', 'has gone down'])('case 4: rejects at the deadline if Redis %s', async (why) => {
+  test.each(['was never reachable', 'has gone down'])('rejects at the deadline if Redis %s', async (why) => {
     const client = fixture.client();
     if (why === 'has gone down') await connected(client);
     fixture.stopServers();
@@ -57,7 +57,7 @@ describe('Acquiring: how long it takes to learn that Redis is unreachable', () =
     expectBetween(ms, 300, 301);
   });
 
-  test('case 4: rejects wait: 0 as unavailable within four times commandTimeout when Redis hangs, not as busy', async () => {
+  test('rejects wait: 0 as unavailable within four times commandTimeout when Redis hangs, not as busy', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     await connected(client);
     const restore = fixture.cutOff(client);
@@ -70,7 +70,7 @@ describe('Acquiring: how long it takes to learn that Redis is unreachable', () =
     await fixture.expectNothingLeft();
   });
 
-  test('case 4: rejects each queued caller as unavailable at its own deadline when Redis hangs', async () => {
+  test('rejects each queued caller as unavailable at its own deadline when Redis hangs', async () => {
     const client = fixture.client();
     await connected(client);
     const restore = fixture.cutOff(client);
@@ -89,7 +89,7 @@ describe('Acquiring: how long it takes to learn that Redis is unreachable', () =
     await fixture.expectNothingLeft();
   });
 
-  test('case 4: rejects as unavailable, not as timed out, when Redis hangs after replying held, with the deadline before a command times out', async () => {
+  test('rejects as unavailable, not as timed out, when Redis hangs after replying held, with the deadline before a command times out', async () => {
     const [holder, client] = [fixture.client(), fixture.client({ commandTimeout: 1_000 })];
     await openInboxes(fixture, client);
     const lock = await holder.acquire('order', { ttl: '1m' });
@@ -105,7 +105,7 @@ describe('Acquiring: how long it takes to learn that Redis is unreachable', () =
     await fixture.expectNothingLeft();
   });
 
-  test('case 4: rejects as unavailable, not as timed out, when Redis hangs after replying held, with the deadline after commands have timed out', async () => {
+  test('rejects as unavailable, not as timed out, when Redis hangs after replying held, with the deadline after commands have timed out', async () => {
     const [holder, client] = [
       fixture.client(),
       fixture.client({ commandTimeout: 500, backoff: { initial: 10, max: 20 } }),
@@ -123,7 +123,7 @@ describe('Acquiring: how long it takes to learn that Redis is unreachable', () =
     await fixture.expectNothingLeft();
   });
 
-  test("case 4: acquires nothing when Redis wakes up after the command's deadline", async () => {
+  test("acquires nothing when Redis wakes up after the command's deadline", async () => {
     const client = fixture.client({ commandTimeout: 300 });
     await connected(client);
     const restore = fixture.cutOff(client);

@@ -7,7 +7,7 @@ import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 describe('Acquiring: how long a caller waits, and the lease that it gets', () => {
   const fixture = VirtualFixture.use();
 
-  test('case 3: wait 0 acquires a free key with one command', async () => {
+  test('wait 0 acquires a free key with one command', async () => {
     const client = fixture.client();
     const log = await fixture.commandLog();
     const lock = await client.acquire('order', { wait: 0 });
@@ -16,7 +16,7 @@ describe('Acquiring: how long a caller waits, and the lease that it gets', () =>
     await fixture.expectNothingLeft();
   });
 
-  test('case 3: wait 0 gets busy after one command if another process holds the key', async () => {
+  test('wait 0 gets busy after one command if another process holds the key', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const lock = await holder.acquire('order', { ttl: '1m' });
     const log = await fixture.commandLog();
@@ -33,7 +33,7 @@ describe('Acquiring: how long a caller waits, and the lease that it gets', () =>
     await fixture.expectNothingLeft();
   });
 
-  test('case 3: wait 0 gets busy without a command if its own process holds the key', async () => {
+  test('wait 0 gets busy without a command if its own process holds the key', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '1m' });
     const log = await fixture.commandLog();
@@ -43,7 +43,7 @@ describe('Acquiring: how long a caller waits, and the lease that it gets', () =>
     await fixture.expectNothingLeft();
   });
 
-  test('case 3: wait 100 on a held key ends after 100 ms, 200 times', async () => {
+  test('wait 100 on a held key ends after 100 ms, 200 times', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const keys = Array.from({ length: 20 }, (_, n) => `order-${n}`);
     const locks = await Promise.all(keys.map(async (key) => holder.acquire(key, { ttl: '5m' })));
@@ -64,7 +64,7 @@ describe('Acquiring: how long a caller waits, and the lease that it gets', () =>
     await fixture.expectNothingLeft();
   });
 
-  test('case 5: a caller that waited longer than its lease still gets the whole lease, locally and in Redis', async () => {
+  test('a caller that waited longer than its lease still gets the whole lease, locally and in Redis', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const first = await holder.acquire('order', { ttl: '1m' });
     const acquiring = timed(async () => client.acquire('order', { ttl: 1_500, wait: '1m' }));

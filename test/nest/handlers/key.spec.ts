@@ -93,7 +93,7 @@ describeWithRedis('The key of @LockedHandler', () => {
       return { server, vouchers: server.app.get(Vouchers), acquired: recordEvents(server.locks, 'acquired') };
     };
 
-    test(`case 53: accepts only canonical integers for <params.voucherId:int> on ${platform}, and responds with 400 otherwise`, async () => {
+    test(`accepts only canonical integers for <params.voucherId:int> on ${platform}, and responds with 400 otherwise`, async () => {
       const { server, vouchers, acquired } = await start();
       const response = await server.post('/vouchers/9');
       expect([response.status, response.json]).toEqual([201, { held: 'voucher:9' }]);
@@ -112,7 +112,7 @@ describeWithRedis('The key of @LockedHandler', () => {
       expect((await server.post('/vouchers/9')).status).toBe(201);
     });
 
-    test(`case 53: accepts only canonical integers for <query.voucherId:int> on ${platform}, and responds with 400 otherwise`, async () => {
+    test(`accepts only canonical integers for <query.voucherId:int> on ${platform}, and responds with 400 otherwise`, async () => {
       const { server, vouchers } = await start();
       expect((await server.get('/vouchers?voucherId=9')).json).toEqual({ held: 'voucher:9' });
       const bad = [
@@ -129,7 +129,7 @@ describeWithRedis('The key of @LockedHandler', () => {
       expect(vouchers.held).toEqual(['voucher:9']);
     });
 
-    test(`case 53: treats 9 and "9" alike for <body.order.voucherId:int> on ${platform}, and responds with 400 to other forms`, async () => {
+    test(`treats 9 and "9" alike for <body.order.voucherId:int> on ${platform}, and responds with 400 to other forms`, async () => {
       const { server, vouchers } = await start();
       for (const voucherId of [9, '9']) {
         expect((await server.post('/vouchers', { order: { voucherId } })).json).toEqual({ held: 'voucher:9' });
@@ -144,7 +144,7 @@ describeWithRedis('The key of @LockedHandler', () => {
       expect(vouchers.held).toEqual(['voucher:9', 'voucher:9']);
     });
 
-    test(`case 53: causes a 400 if the body is missing on ${platform}`, async () => {
+    test(`causes a 400 if the body is missing on ${platform}`, async () => {
       const { server } = await start();
       expect((await server.get('/vouchers', { method: 'POST' })).status).toBe(400);
     });

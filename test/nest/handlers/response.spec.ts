@@ -64,7 +64,7 @@ describeWithRedis('A locked handler whose client disconnects', () => {
     const start = async () => startReports(fixture, platform);
 
     test.each(['plain', 'locked'])(
-      `case 6: holds the lock until the running handler ends: %s on ${platform}`,
+      `holds the lock until the running handler ends: %s on ${platform}`,
       async (route) => {
         const { server, reports, released } = await start();
         const { client } = server.begin(`/${route}/7`, { method: 'POST' });
@@ -81,7 +81,7 @@ describeWithRedis('A locked handler whose client disconnects', () => {
       },
     );
 
-    test(`case 6: leaves the queue without taking the lock on ${platform}`, async () => {
+    test(`leaves the queue without taking the lock on ${platform}`, async () => {
       const { server, reports, acquired, refused } = await start();
       const elsewhere = await fixture.lockElsewhere('report:7');
       const { requested } = await fixture.watchRequests('report:7');
@@ -98,7 +98,7 @@ describeWithRedis('A locked handler whose client disconnects', () => {
       await fixture.expectNothingLocked();
     });
 
-    test(`case 6: leaves the local queue without affecting other requests on ${platform}`, async () => {
+    test(`leaves the local queue without affecting other requests on ${platform}`, async () => {
       const { server, reports, refused } = await start();
       const first = server.post('/plain/7');
       await reports.entered.promise;

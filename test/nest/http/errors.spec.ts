@@ -168,7 +168,7 @@ describeWithRedis('Lock errors as HTTP responses', () => {
       expect(fixture.logs.of('error').join()).toMatch(/Lock "voucher:7".*was lost/);
     });
 
-    test(`case 30: a locked method's NotFoundException is a 404 on ${platform}, and the filter gets the same object`, async () => {
+    test(`a locked method's NotFoundException is a 404 on ${platform}, and the filter gets the same object`, async () => {
       const filter = new CatchEverything();
       const server = await start({ configure: (app) => void app.useGlobalFilters(filter) });
       const { status, json } = await server.get('/missing/7');
@@ -239,7 +239,7 @@ describeWithRedis('Lock errors as HTTP responses', () => {
     expect(locksOf(app)).toBeInstanceOf(LockService);
   });
 
-  test("case 30: a locked method's caller gets the same object that it threw, even if it isn't an Error", async () => {
+  test("a locked method's caller gets the same object that it threw, even if it isn't an Error", async () => {
     @Injectable()
     class Throws {
       @Locked('x')

@@ -120,7 +120,7 @@ describeWithRedis('@Locked among other decorators of a controller', () => {
   ];
 
   test.each(orders)(
-    'case 27: preserves the name, length, flags and metadata of the method when it is $order the others',
+    'preserves the name, length, flags and metadata of the method when it is $order the others',
     ({ type }) => {
       const plain = described(Plain, 'get');
       expect(plain).toMatchObject({ name: 'get', length: 1 });
@@ -133,7 +133,7 @@ describeWithRedis('@Locked among other decorators of a controller', () => {
 
   for (const platform of PLATFORMS) {
     test.each(orders)(
-      `case 27: keeps routes, guards and pipes working when it is $order them on ${platform}`,
+      `keeps routes, guards and pipes working when it is $order them on ${platform}`,
       async ({ type }) => {
         const server = await fixture.server({ controllers: [type], platform });
         const buyer = { headers: { 'x-role': 'buyer' } };
@@ -151,7 +151,7 @@ describeWithRedis('@Locked among other decorators of a controller', () => {
     );
 
     test.each(orders)(
-      `case 27: takes no lock for a request that a guard or pipe rejects when it is $order them on ${platform}`,
+      `takes no lock for a request that a guard or pipe rejects when it is $order them on ${platform}`,
       async ({ type }) => {
         const server = await fixture.server({ controllers: [type], platform });
         const acquired = recordEvents(server.locks, 'acquired');
@@ -168,7 +168,7 @@ describeWithRedis('@Locked among other decorators of a controller', () => {
     );
   }
 
-  test('case 27: holds both locks if it appears twice with other decorators in between', async () => {
+  test('holds both locks if it appears twice with other decorators in between', async () => {
     @Controller()
     class Stacked {
       @Locked('user:<userId>', { wait: 0 })
@@ -189,7 +189,7 @@ describeWithRedis('@Locked among other decorators of a controller', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('case 27: keeps the locks of two applications with the same controller apart in one process', async () => {
+  test('keeps the locks of two applications with the same controller apart in one process', async () => {
     const shop = await fixture.server({ controllers: [Above], lock: { prefix: `${fixture.prefix}-shop` } });
     const office = await fixture.server({ controllers: [Above], lock: { prefix: `${fixture.prefix}-office` } });
     const [inShop, inOffice] = [recordEvents(shop.locks, 'acquired'), recordEvents(office.locks, 'acquired')];

@@ -150,7 +150,7 @@ describeWithRedis('@Locked with inheritance', () => {
     { what: 'an override that calls super', type: OverridesAndCallsSuper, held: ['override', 'order:7'] },
     { what: 'an override of an override', type: OverridesTwice, held: ['second override', 'order:7'] },
     { what: 'a subclass that inherits an override', type: InheritsTheOverride, held: ['override', 'order:7'] },
-  ])('case 29: locks $what, also when called through this.method()', async ({ type, held }) => {
+  ])('locks $what, also when called through this.method()', async ({ type, held }) => {
     const service = (await fixture.module({ providers: [type] })).get(type);
     expect(await service.buy(7)).toEqual(held);
     expect(await service.buyThroughThis(7)).toEqual(held);
@@ -161,14 +161,14 @@ describeWithRedis('@Locked with inheritance', () => {
     expect(await service.buyThroughThis(8)).toEqual(held.map((each) => each.replace('7', '8')));
   });
 
-  test("case 29: takes only the override's lock if the override has its own decorator", async () => {
+  test("takes only the override's lock if the override has its own decorator", async () => {
     const service = (await fixture.module({ providers: [OverridesWithItsOwn] })).get(OverridesWithItsOwn);
     expect(await service.buyThroughThis(7)).toEqual(['child:7']);
     await fixture.lockElsewhere('child:7');
     expect(await rejection(service.buy(7))).toBeInstanceOf(LockBusyError);
   });
 
-  test("case 29: takes each method's own lock if a decorated override calls an undecorated one through super", async () => {
+  test("takes each method's own lock if a decorated override calls an undecorated one through super", async () => {
     // These classes are local, so that no other test has instantiated the middle one before.
     @Injectable()
     class Middle extends Base {
@@ -187,12 +187,12 @@ describeWithRedis('@Locked with inheritance', () => {
     expect(await service.buy(7)).toEqual(['last', 'child:7', 'middle', 'order:7']);
   });
 
-  test('case 29: passes both locks of a method on to its override', async () => {
+  test('passes both locks of a method on to its override', async () => {
     const service = (await fixture.module({ providers: [OverridesTwoLocks] })).get(OverridesTwoLocks);
     expect(await service.buy(7, 1)).toEqual(['override', 'order:7', 'user:1']);
   });
 
-  test('case 29: keeps the locks of a base class and its subclasses independent in one application', async () => {
+  test('keeps the locks of a base class and its subclasses independent in one application', async () => {
     const app = await fixture.module({ providers: [OverridesTwice, OverridesWithItsOwn, Overrides, Base] });
     const bought = [];
     for (const type of [Base, Overrides, OverridesWithItsOwn, OverridesTwice]) bought.push(await app.get(type).buy(7));
@@ -200,7 +200,7 @@ describeWithRedis('@Locked with inheritance', () => {
   });
 
   test.each(['per-request', 'transient', 'controller'])(
-    'case 29: locks an instance that is created for each request: %s',
+    'locks an instance that is created for each request: %s',
     async (path) => {
       const server = await fixture.server({
         controllers: [RequestScopedController],
@@ -220,7 +220,7 @@ describeWithRedis('@Locked with inheritance', () => {
     { path: 'inherited', held: ['order:7'] },
     { path: 'overridden', held: ['override', 'order:7'] },
     { path: 'with-a-lock', held: ['override', 'order:7', 'handler:7'] },
-  ])('case 29: locks the route of a derived controller: $path', async ({ path, held }) => {
+  ])('locks the route of a derived controller: $path', async ({ path, held }) => {
     const server = await fixture.server({
       controllers: [InheritedController, OverriddenController, OverriddenWithHandlerLock],
     });

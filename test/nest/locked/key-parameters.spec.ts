@@ -122,13 +122,13 @@ describeWithRedis('The key of @Locked', () => {
     ],
     ['with a non-ASCII name', 'order:7', (orders) => orders.unicode(7)],
     ['of a method with private fields and super', 'order:7 secret super', (orders) => orders.privateAndSuper(7)],
-  ])('case 32: reads a parameter (%s) into %s', async (_what, key, call) => {
+  ])('reads a parameter (%s) into %s', async (_what, key, call) => {
     const orders = (await fixture.module({ providers: [Orders] })).get(Orders);
     expect(await call(orders)).toBe(key);
     await fixture.expectNothingLocked();
   });
 
-  test('case 32: reads a parameter name although the method uses import.meta', async () => {
+  test('reads a parameter name although the method uses import.meta', async () => {
     @Injectable()
     class Templates {
       @Locked('template:<name>')
@@ -140,7 +140,7 @@ describeWithRedis('The key of @Locked', () => {
     expect(await templates.render('mail')).toBe('template:mail string');
   });
 
-  test('case 32: throws if the caller omits a parameter that has a default', async () => {
+  test('throws if the caller omits a parameter that has a default', async () => {
     const orders = (await fixture.module({ providers: [Orders] })).get(Orders);
     const error = await rejection(orders.defaulted());
     expect(error).toBeInstanceOf(LockArgumentError);
@@ -202,7 +202,7 @@ describeWithRedis('The key of @Locked', () => {
         return Native;
       },
     ],
-  ])('case 32: throws with advice when the class is defined, for %s', (_what, key, define) => {
+  ])('throws with advice when the class is defined, for %s', (_what, key, define) => {
     const error = thrownBy(() => define(key));
     expect(error).toBeInstanceOf(LockArgumentError);
     expect((error as Error).message).toMatch(/@Locked on \w+\.buy/);
@@ -210,7 +210,7 @@ describeWithRedis('The key of @Locked', () => {
     expect((error as LockArgumentError).code).toBe('LOCK_ARGUMENT');
   });
 
-  test('case 32: throws when the class is defined if a position is out of range', () => {
+  test('throws when the class is defined if a position is out of range', () => {
     const error = thrownBy(() => {
       class TooFew {
         @Locked('order:<1>')
@@ -224,7 +224,7 @@ describeWithRedis('The key of @Locked', () => {
     expect((error as Error).message).toMatch(/TooFew\.buy.*<1>.*1 parameter/);
   });
 
-  test("case 32: throws an error with the method's name and the cause if a key function fails or returns no key", async () => {
+  test("throws an error with the method's name and the cause if a key function fails or returns no key", async () => {
     const cause = new TypeError('no user');
     class Failing {
       @Locked((id: number): string => {

@@ -63,7 +63,7 @@ describeWithRedis('A placeholder of @Locked', () => {
   const start = async (): Promise<Orders> =>
     (await fixture.module({ providers: [Orders], lock: { wait: 0 } })).get(Orders);
 
-  test('case 31: reads a nested property, such as <user.profile.id>', async () => {
+  test('reads a nested property, such as <user.profile.id>', async () => {
     const orders = await start();
     expect(await orders.twoLevels(user)).toBe('user:p-7');
     await fixture.lockElsewhere('user:p-7');
@@ -71,7 +71,7 @@ describeWithRedis('A placeholder of @Locked', () => {
     expect(await orders.twoLevels({ ...user, profile: { ...user.profile, id: 'p-8' } })).toBe('user:p-8');
   });
 
-  test('case 31: throws an error with the placeholder, the method and the value if the property is missing', async () => {
+  test('throws an error with the placeholder, the method and the value if the property is missing', async () => {
     const app = await fixture.module({ providers: [Orders] });
     const acquired = recordEvents(locksOf(app), 'acquired');
     const error = await rejection(app.get(Orders).typo(user));
@@ -83,7 +83,7 @@ describeWithRedis('A placeholder of @Locked', () => {
     expect(app.get(Orders).calls).toBe(0);
   });
 
-  test('case 31: throws the same error, and no TypeError, if the parent of the property is missing', async () => {
+  test('throws the same error, and no TypeError, if the parent of the property is missing', async () => {
     const orders = await start();
     for (const nothing of [undefined, null, { id: 1 }]) {
       const error = await rejection(orders.twoLevels(nothing as never));
@@ -92,7 +92,7 @@ describeWithRedis('A placeholder of @Locked', () => {
     }
   });
 
-  test('case 31: throws when the class is defined if the parameter does not exist', () => {
+  test('throws when the class is defined if the parameter does not exist', () => {
     const error = thrownBy(() => {
       class Mistyped {
         @Locked('user:<usr.id>')
@@ -111,7 +111,7 @@ describeWithRedis('A placeholder of @Locked', () => {
     { what: 'zero', value: 0, key: 'value:0' },
     { what: 'a bigint', value: 12345678901234567890n, key: 'value:12345678901234567890' },
     { what: 'a boolean', value: false, key: 'value:false' },
-  ])('case 31: accepts $what', async ({ value, key }) => {
+  ])('accepts $what', async ({ value, key }) => {
     expect(await (await start()).value(value)).toBe(key);
   });
 
@@ -128,7 +128,7 @@ describeWithRedis('A placeholder of @Locked', () => {
     ['an empty string', ''],
     ['white space', ' \t'],
     ['a number that has lost precision', 2 ** 53],
-  ])('case 31: rejects %s instead of converting it to text', async (_what, value) => {
+  ])('rejects %s instead of converting it to text', async (_what, value) => {
     const orders = await start();
     const error = await rejection(orders.value(value));
     expect(error).toBeInstanceOf(LockArgumentError);
@@ -138,7 +138,7 @@ describeWithRedis('A placeholder of @Locked', () => {
     expect(orders.calls).toBe(0);
   });
 
-  test('case 31: accepts only canonical integers with :int', async () => {
+  test('accepts only canonical integers with :int', async () => {
     const orders = await start();
     for (const id of [9, '9', 9n]) expect(await orders.integer(id)).toBe('number:9');
     for (const id of ['09', '9.0', '1e1', ' 9', '', 9.5, 2 ** 53, true]) {
@@ -146,7 +146,7 @@ describeWithRedis('A placeholder of @Locked', () => {
     }
   });
 
-  test('case 31: escapes separators, so that different values never produce the same key', async () => {
+  test('escapes separators, so that different values never produce the same key', async () => {
     const orders = await start();
     const keys = new Set<string>();
     for (const tags of [
@@ -161,7 +161,7 @@ describeWithRedis('A placeholder of @Locked', () => {
     expect(keys).toContain(lockKey`user:${'a:b'}:${'c'}`.text);
   });
 
-  test('case 33: may be absent, in which case calls with different entities share one lock', async () => {
+  test('may be absent, in which case calls with different entities share one lock', async () => {
     const orders = await start();
     expect(await orders.forEverybody(user)).toBe('everybody');
     await fixture.lockElsewhere('everybody');
@@ -169,7 +169,7 @@ describeWithRedis('A placeholder of @Locked', () => {
     expect(busy).toEqual(Array(2).fill({ status: 'rejected', reason: expect.objectContaining({ key: 'everybody' }) }));
   });
 
-  test('case 33: rejects a whole entity with a remedy, instead of using "[object Object]"', async () => {
+  test('rejects a whole entity with a remedy, instead of using "[object Object]"', async () => {
     const error = await rejection((await start()).wholeObject(user));
     expect(error).toBeInstanceOf(LockArgumentError);
     expect(error).not.toBeInstanceOf(LockBusyError);

@@ -67,7 +67,7 @@ class OrdersController {
 describeWithRedis('Re-entry through decorated methods', () => {
   const fixture = NestFixture.use();
 
-  test('case 23: lets a() call b() on the same key, and keeps the same token afterwards', async () => {
+  test('lets a() call b() on the same key, and keeps the same token afterwards', async () => {
     const app = await fixture.module({ providers: [Orders] });
     const acquired = recordEvents(locksOf(app), 'acquired');
     const orders = app.get(Orders);
@@ -87,14 +87,14 @@ describeWithRedis('Re-entry through decorated methods', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('case 23: treats a nested call like any other caller with reentrant: false', async () => {
+  test('treats a nested call like any other caller with reentrant: false', async () => {
     const app = await fixture.module({ providers: [Orders] });
     expect(await rejection(app.get(Orders).callsNotReentrant(7))).toBeInstanceOf(LockBusyError);
     expect(await app.get(Orders).notReentrant(7)).toBe(7);
     await fixture.expectNothingLocked();
   });
 
-  test('case 24: does not apply to ten separate requests on one service object, which run one at a time', async () => {
+  test('does not apply to ten separate requests on one service object, which run one at a time', async () => {
     const server = await fixture.server({ providers: [Orders], controllers: [OrdersController] });
     const { overlap } = server.app.get(Orders);
 
@@ -105,7 +105,7 @@ describeWithRedis('Re-entry through decorated methods', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('case 24: lets calls with different keys overlap, which proves that the overlap counter works', async () => {
+  test('lets calls with different keys overlap, which proves that the overlap counter works', async () => {
     const server = await fixture.server({ providers: [Orders], controllers: [OrdersController] });
     const { overlap } = server.app.get(Orders);
     overlap.untilAtOnce = 3;
@@ -113,7 +113,7 @@ describeWithRedis('Re-entry through decorated methods', () => {
     expect(overlap).toMatchObject({ runs: 3, most: 3 });
   });
 
-  test('case 25: runs Promise.all([b(), b()]) inside a() sequentially, under one token', async () => {
+  test('runs Promise.all([b(), b()]) inside a() sequentially, under one token', async () => {
     const app = await fixture.module({ providers: [Orders] });
     const acquired = recordEvents(locksOf(app), 'acquired');
     const orders = app.get(Orders);
@@ -126,7 +126,7 @@ describeWithRedis('Re-entry through decorated methods', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('case 26: acquires afresh for a child call that starts after a() has ended', async () => {
+  test('acquires afresh for a child call that starts after a() has ended', async () => {
     const app = await fixture.module({ providers: [Orders] });
     const orders = app.get(Orders);
     const parentHasEnded = deferred();

@@ -111,7 +111,7 @@ describeWithRedis('@Locked with a transaction decorator', () => {
       return Number(rows[0]?.['stock']);
     };
 
-    test('case 35: admits the next caller only after the commit if the lock is outside', async () => {
+    test('admits the next caller only after the commit if the lock is outside', async () => {
       const [first, second] = [await node(), await node()];
       const { atCommit, commit } = stopAtCommit(first);
 
@@ -129,7 +129,7 @@ describeWithRedis('@Locked with a transaction decorator', () => {
       expect(await stockLeft()).toBe(48);
     });
 
-    test('case 35: loses no update among 50 concurrent calls on two nodes if the lock is outside', async () => {
+    test('loses no update among 50 concurrent calls on two nodes if the lock is outside', async () => {
       const nodes = [await node(), await node()];
       const seen = await Promise.all(Array.from({ length: 50 }, async (_, call) => nodes[call % 2]?.lockOutside(1)));
       expect(seen.sort((a = 0, b = 0) => b - a)).toEqual(Array.from({ length: 50 }, (_, sold) => 50 - sold));
@@ -137,14 +137,14 @@ describeWithRedis('@Locked with a transaction decorator', () => {
       await fixture.expectNothingLocked();
     });
 
-    test('case 35: passes on the error of a rollback, and the next caller sees the old row', async () => {
+    test('passes on the error of a rollback, and the next caller sees the old row', async () => {
       const stock = await node();
       await expect(stock.failing(1)).rejects.toThrow('the order is refused');
       expect(await stock.lockOutside(1)).toBe(50);
       expect(await stockLeft()).toBe(49);
     });
 
-    test('case 35: releases before the commit if the lock is inside, as the docs warn, so the next caller sees the old row', async () => {
+    test('releases before the commit if the lock is inside, as the docs warn, so the next caller sees the old row', async () => {
       const [first, second] = [await node(), await node()];
       const { atCommit, commit } = stopAtCommit(first);
 

@@ -38,7 +38,7 @@ class Importer implements OnModuleInit, OnApplicationBootstrap {
 describeWithRedis('Locks outside a request', () => {
   const fixture = NestFixture.use();
 
-  test('case 36: work in onModuleInit and onApplicationBootstrap', async () => {
+  test('work in onModuleInit and onApplicationBootstrap', async () => {
     const app = await fixture.module({ providers: [Importer] });
     expect(app.get(Importer).held).toEqual({
       '@Locked in onModuleInit': 'import:init',
@@ -48,14 +48,14 @@ describeWithRedis('Locks outside a request', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('case 36: work in onModuleInit of a module that is imported before ours', async () => {
+  test('work in onModuleInit of a module that is imported before ours', async () => {
     @Module({ providers: [Importer], exports: [Importer] })
     class ImporterModule {}
     const app = await fixture.compile({ imports: [ImporterModule, fixture.lockModule()] });
     expect(app.get(Importer).held).toMatchObject({ '@Locked in onModuleInit': 'import:init' });
   });
 
-  test('case 36: work in setTimeout, and wait for their turn', async () => {
+  test('work in setTimeout, and wait for their turn', async () => {
     const app = await fixture.module({ providers: [Importer] });
     const inTimer = deferred<string[]>();
     setTimeout(() => {
@@ -72,7 +72,7 @@ describeWithRedis('Locks outside a request', () => {
     expect(await later.promise).toBe('import:later');
   });
 
-  test('case 36: work in an application context without HTTP until close(), and exclude other processes', async () => {
+  test('work in an application context without HTTP until close(), and exclude other processes', async () => {
     @Module({ imports: [fixture.lockModule({ wait: 0 })], providers: [Importer] })
     class CliModule {}
     const context = await NestFactory.createApplicationContext(CliModule, { logger: fixture.logs });

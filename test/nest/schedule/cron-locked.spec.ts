@@ -70,7 +70,7 @@ describeWithRedis('@CronLocked', () => {
     return context;
   }
 
-  test('case 39: runs each tick on one of three nodes, and the others emit "skipped" without logging an error', async () => {
+  test('runs each tick on one of three nodes, and the others emit "skipped" without logging an error', async () => {
     const tasks = [await node(), await node(), await node()].map((each) => each.get(EverySecond));
     const ran = (): number[] => tasks.flatMap((task) => task.ran);
     const outcome = (tick: number): { ran: number; taken: number } => ({
@@ -117,7 +117,7 @@ describeWithRedis('@CronLocked', () => {
     expect(fixture.logs.of('error')).toEqual([]);
   });
 
-  test('case 39: skips the tick and logs a warning that names the method if Redis is unreachable', async () => {
+  test('skips the tick and logs a warning that names the method if Redis is unreachable', async () => {
     const app = await node({ connection: `redis://127.0.0.1:${await freePort()}`, commandTimeout: 100 });
     const skipped = recordEvents(app.get(LockService), 'skipped');
     await app.get(SchedulerRegistry).getCronJob('report').fireOnTick();

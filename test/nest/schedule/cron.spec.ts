@@ -56,7 +56,7 @@ describeWithRedis('A locked job of @nestjs/schedule', () => {
     { order: 'after', imports: () => [fixture.lockModule(), ScheduleModule.forRoot()] },
   ];
 
-  test.each(JOBS)('case 27: is registered under its name: $job', async ({ job }) => {
+  test.each(JOBS)('is registered under its name: $job', async ({ job }) => {
     const app = await fixture.module({ imports: [ScheduleModule.forRoot()], providers: [Jobs] });
     expect([...app.get(SchedulerRegistry).getCronJobs().keys()].sort()).toEqual(JOBS.map((each) => each.job).sort());
     // A job that doesn't wait is skipped while the connection to Redis isn't ready.
@@ -67,32 +67,29 @@ describeWithRedis('A locked job of @nestjs/schedule', () => {
   });
 
   for (const { order, imports } of importOrders) {
-    test.each(JOBS)(
-      `case 28: takes its lock if ScheduleModule is imported ${order} ours: $job`,
-      async ({ job, key }) => {
-        const app = await fixture.compile({ imports: imports(), providers: [Jobs] });
-        const { runs } = app.get(Jobs);
-        const cron = app.get(SchedulerRegistry).getCronJob(job);
-        const [acquired, refused] = [recordEvents(locksOf(app), 'acquired'), recordEvents(locksOf(app), 'refused')];
+    test.each(JOBS)(`takes its lock if ScheduleModule is imported ${order} ours: $job`, async ({ job, key }) => {
+      const app = await fixture.compile({ imports: imports(), providers: [Jobs] });
+      const { runs } = app.get(Jobs);
+      const cron = app.get(SchedulerRegistry).getCronJob(job);
+      const [acquired, refused] = [recordEvents(locksOf(app), 'acquired'), recordEvents(locksOf(app), 'refused')];
 
-        const elsewhere = await fixture.lockElsewhere(key);
-        await cron.fireOnTick();
-        await waitFor(() => refused.length === 1);
-        expect(refused[0]).toMatchObject({ key, code: 'LOCK_BUSY' });
-        expect(runs).toEqual([]);
+      const elsewhere = await fixture.lockElsewhere(key);
+      await cron.fireOnTick();
+      await waitFor(() => refused.length === 1);
+      expect(refused[0]).toMatchObject({ key, code: 'LOCK_BUSY' });
+      expect(runs).toEqual([]);
 
-        await elsewhere.release();
-        await cron.fireOnTick();
-        await waitFor(() => runs.length === 1);
-        expect(runs).toEqual([key]);
-        expect(acquired).toHaveLength(1);
-        await fixture.expectNothingLocked();
-        expect(fixture.logs.of('error')).toEqual([]);
-      },
-    );
+      await elsewhere.release();
+      await cron.fireOnTick();
+      await waitFor(() => runs.length === 1);
+      expect(runs).toEqual([key]);
+      expect(acquired).toHaveLength(1);
+      await fixture.expectNothingLocked();
+      expect(fixture.logs.of('error')).toEqual([]);
+    });
   }
 
-  test('case 27: is registered and locked with @Interval and @Timeout', async () => {
+  test('is registered and locked with @Interval and @Timeout', async () => {
     const [interval, timeout] = [deferred<string>(), deferred<string>()];
     @Injectable()
     class Timers {

@@ -13,7 +13,7 @@ describeWithRedis('guard', () => {
   /** The `this` that a `cron` job passes to its onTick, for a tick that was due a moment ago. */
   const justNow = (): { cronTime: CronTime } => ({ cronTime: new CronTime(new Date(Date.now() - 1_000)) });
 
-  test('case 41: runs each tick once when jobs on two nodes call it from closures', async () => {
+  test('runs each tick once when jobs on two nodes call it from closures', async () => {
     const runs: number[] = [];
     const clients = [fixture.client(), fixture.client()];
     const skipped = clients.map((locks) => recordEvents(locks, 'skipped'));
@@ -59,7 +59,7 @@ describeWithRedis('guard', () => {
     expect(await locks.isLocked('scheduler:failing')).toBe(false);
   });
 
-  test('case 40: aborts the signal and emits an event if a job outlives maxHold, so that the next tick runs elsewhere', async () => {
+  test('aborts the signal and emits an event if a job outlives maxHold, so that the next tick runs elsewhere', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const lost = recordEvents(one, 'lost');
     const begun = deferred();

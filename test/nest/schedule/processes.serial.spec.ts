@@ -107,7 +107,7 @@ describeWithFaketime('A scheduled task in several processes', () => {
     return [...wrong, ...errors, ...nodes.falseWarnings()];
   }
 
-  test('case 37, 38: runs once per tick with 5 ms of work and clocks 700 ms apart, also with minHold: 1s and after a node is killed', async () => {
+  test('runs once per tick with 5 ms of work and clocks 700 ms apart, also with minHold: 1s and after a node is killed', async () => {
     const [whole, killed] = [new Nodes(fixture, 'whole'), new Nodes(fixture, 'killed')];
     try {
       await Promise.all([whole.started(), killed.started()]);

@@ -18,7 +18,7 @@ describeWithRedis('A scheduled task', () => {
   const warnings = (): string[] => fixture.logs.of('warn').map(String);
 
   test.each(['before', 'after'])(
-    'case 38: causes a startup warning if minHold exceeds the period, with ScheduleModule %s ours',
+    'causes a startup warning if minHold exceeds the period, with ScheduleModule %s ours',
     async (order) => {
       @Injectable()
       class Jobs {

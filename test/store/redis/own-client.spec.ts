@@ -53,7 +53,7 @@ function snapshot(redis: Redis): object {
 describeWithRedisServer("The user's own client", () => {
   const fixture = LockFixture.use();
 
-  test.each(settings)('case 54: with %s, gets correct locks in its db, and stays unchanged', async (_, options) => {
+  test.each(settings)('with %s, gets correct locks in its db, and stays unchanged', async (_, options) => {
     const own = fixture.userClient(options);
     await waitFor(() => own.status === (options.lazyConnect ? 'wait' : 'ready') && isAtRest(own));
     const db = newDb(options.db ?? 0);
@@ -90,7 +90,7 @@ describeWithRedisServer("The user's own client", () => {
     expect(options.lazyConnect ? [] : await log.sentBy(own)).toEqual([]);
   });
 
-  test('case 54: keeps working with its own options after the lock client is closed', async () => {
+  test('keeps working with its own options after the lock client is closed', async () => {
     const own = fixture.userClient({ keyPrefix: 'app:', db: 5, stringNumbers: true });
     await own.set('counter', 41);
     const client = fixture.client({ connection: own });
@@ -101,7 +101,7 @@ describeWithRedisServer("The user's own client", () => {
     expect(await newDb(5).get('app:counter')).toBe('42');
   });
 
-  test('case 54: can be closed without affecting the locks', async () => {
+  test('can be closed without affecting the locks', async () => {
     const own = fixture.userClient();
     const client = fixture.client({ connection: own });
     const lock = await client.acquire('order', { ttl: '2s' });
@@ -112,7 +112,7 @@ describeWithRedisServer("The user's own client", () => {
     await fixture.expectNothingLeft();
   });
 
-  test("case 54: doesn't resend a command in flight after a broken connection, even if it retries forever; only the library does", async () => {
+  test("doesn't resend a command in flight after a broken connection, even if it retries forever; only the library does", async () => {
     const proxy = await fixture.proxy();
     const own = fixture.userClient({ maxRetriesPerRequest: null, enableOfflineQueue: true }, proxy.url);
     const client = fixture.client({ connection: own, commandTimeout: '30s' });
@@ -130,7 +130,7 @@ describeWithRedisServer("The user's own client", () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 54: with an offline queue, reports that Redis is unreachable and queues no lock commands', async () => {
+  test('with an offline queue, reports that Redis is unreachable and queues no lock commands', async () => {
     const port = await freePort();
     const own = new Redis({
       port,
@@ -145,7 +145,7 @@ describeWithRedisServer("The user's own client", () => {
     expect(snapshot(own)).toMatchObject({ queues: [0, 0] });
   });
 
-  test('case 54: given as options that would break a lock, gets correct locks, and the object stays unchanged', async () => {
+  test('given as options that would break a lock, gets correct locks, and the object stays unchanged', async () => {
     const options: RedisOptions = {
       port: fixture.server.port,
       keyPrefix: 'app:',

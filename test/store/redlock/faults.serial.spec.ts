@@ -10,7 +10,7 @@ import { RedlockServers } from './servers.js';
 describeWithRedisServer('Redlock with failing servers', () => {
   const servers = RedlockServers.use();
 
-  test('case 44: acquires and releases without waiting for one hung server of five, which is free when it resumes', async () => {
+  test('acquires and releases without waiting for one hung server of five, which is free when it resumes', async () => {
     const client = await servers.connectedClient({ nodeTimeout: '5s' });
     servers.servers[4]?.pause();
     for (let round = 0; round < 10; round++) {
@@ -23,7 +23,7 @@ describeWithRedisServer('Redlock with failing servers', () => {
     await servers.expectNothingLeft();
   });
 
-  test('case 44: acquires with two of five servers dead, and logs which ones failed and recovered', async () => {
+  test('acquires with two of five servers dead, and logs which ones failed and recovered', async () => {
     const client = await servers.connectedClient();
     await Promise.all(servers.servers.slice(3).map(async (server) => server.kill()));
     try {
@@ -82,7 +82,7 @@ describeWithRedisServer('Redlock with failing servers', () => {
     await servers.expectNothingLeft();
   });
 
-  test('case 45: never returns a lock whose lease expired while slow servers replied, and frees it everywhere', async () => {
+  test('never returns a lock whose lease expired while slow servers replied, and frees it everywhere', async () => {
     const proxies = await Promise.all(servers.servers.map(async ({ port }) => Network.to(port)));
     try {
       const store = await servers.store({ nodes: proxies.map(({ url }) => url), nodeTimeoutMs: 1_000 });
@@ -101,7 +101,7 @@ describeWithRedisServer('Redlock with failing servers', () => {
     }
   });
 
-  test('case 45: undoes the acquire on servers that receive it after "nodeTimeout"', async () => {
+  test('undoes the acquire on servers that receive it after "nodeTimeout"', async () => {
     const proxies = await Promise.all(servers.servers.map(async ({ port }) => Network.to(port)));
     try {
       const store = await servers.store({ nodes: proxies.map(({ url }) => url) });
@@ -117,7 +117,7 @@ describeWithRedisServer('Redlock with failing servers', () => {
     }
   });
 
-  test('case 45: frees a server that lacked the script, and so granted the lock after the release', async () => {
+  test('frees a server that lacked the script, and so granted the lock after the release', async () => {
     const store = await servers.store();
     await servers.redis[4]?.script('FLUSH');
     const acquired = store.acquire({ key: 'k', member: 'm#1', leaseMs: 60_000, withinMs: 1_000 });

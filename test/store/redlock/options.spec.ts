@@ -88,7 +88,7 @@ describeWithRedisServer('A Redlock client', () => {
 describeWithRedisServer('Redlock as a user with the documented permissions', () => {
   const servers = RedlockServers.use(3);
 
-  test('case 47: works without a single refused command', async () => {
+  test('works without a single refused command', async () => {
     await makeUser(servers.servers, 'locks', documentedPermissions(servers.prefix));
     const nodes = servers.servers.map(({ port }) => ({
       host: '127.0.0.1',

@@ -76,7 +76,7 @@ describeWithRedis('A locked async generator', () => {
     return { exports: app.get(Exports), acquired, released };
   }
 
-  test('case 34: holds the lock from its first step to its end, and releases it exactly once', async () => {
+  test('holds the lock from its first step to its end, and releases it exactly once', async () => {
     const { exports, acquired, released } = await start();
     const rows = exports.rows('7');
     expect(acquired).toEqual([]);
@@ -91,7 +91,7 @@ describeWithRedis('A locked async generator', () => {
     expect(exports.heldInFinally).toEqual([true]);
   });
 
-  test('case 34: runs its finally block under the lock if the consumer exits early, and releases exactly once', async () => {
+  test('runs its finally block under the lock if the consumer exits early, and releases exactly once', async () => {
     const { exports, released } = await start();
     for await (const row of exports.rows('7', 1_000)) {
       if (row.includes('/2')) break;
@@ -101,7 +101,7 @@ describeWithRedis('A locked async generator', () => {
     expect(released).toHaveLength(1);
   });
 
-  test('case 34: releases the lock and passes on the error if it fails or its consumer throws into it', async () => {
+  test('releases the lock and passes on the error if it fails or its consumer throws into it', async () => {
     const { exports, released } = await start();
     exports.failAt = 2;
     await expect(all(exports.rows('7'))).rejects.toThrow('the rows broke');
@@ -116,7 +116,7 @@ describeWithRedis('A locked async generator', () => {
     expect(released).toHaveLength(2);
   });
 
-  test('case 34: takes no lock if it is never read, and leaks none if it is closed while waiting', async () => {
+  test('takes no lock if it is never read, and leaks none if it is closed while waiting', async () => {
     const { exports, acquired } = await start();
     await exports.waiting('7').return(undefined);
     expect([exports.started, acquired.length]).toEqual([0, 0]);
@@ -131,7 +131,7 @@ describeWithRedis('A locked async generator', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('case 34: throws LockLostError after its last item if the lock was lost', async () => {
+  test('throws LockLostError after its last item if the lock was lost', async () => {
     const { exports } = await start();
     const rows = exports.rows('7', 1);
     await rows.next();
@@ -139,7 +139,7 @@ describeWithRedis('A locked async generator', () => {
     expect(await rejection(rows.next())).toBeInstanceOf(LockLostError);
   });
 
-  test("case 34: can be any async iterable with returns: 'iterable'", async () => {
+  test("can be any async iterable with returns: 'iterable'", async () => {
     const { exports, released } = await start();
     expect(await all(exports.iterable('7'))).toEqual(['7 export:7', '7 export:7']);
     expect(released).toHaveLength(1);
@@ -151,7 +151,7 @@ describeWithRedis('A locked async generator', () => {
     test.each<['read' | 'left', string]>([
       ['read', 'export:7/1;export:7/2;export:7/3;'],
       ['left', 'nobody reads it'],
-    ])(`case 34: holds the lock while a handler streams it on ${platform}, until it is %s`, async (end, text) => {
+    ])(`holds the lock while a handler streams it on ${platform}, until it is %s`, async (end, text) => {
       const server = await startServer();
       const released = recordEvents(server.locks, 'released');
       const service = server.app.get(Exports);

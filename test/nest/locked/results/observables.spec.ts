@@ -65,7 +65,7 @@ describeWithRedis('A locked Observable', () => {
     return { feeds: app.get(Feeds), locks: locksOf(app), acquired, released };
   }
 
-  test('case 34: is cold: each subscription acquires the lock and calls the method', async () => {
+  test('is cold: each subscription acquires the lock and calls the method', async () => {
     const { feeds, acquired, released } = await start();
     const feed = feeds.feed(7);
     expect([feeds.calls, acquired.length]).toEqual([0, 0]);
@@ -81,7 +81,7 @@ describeWithRedis('A locked Observable', () => {
     expect(feeds.heldInSource).toEqual(['feed:7', 'feed:7']);
   });
 
-  test('case 34: holds the lock until it completes, and releases it exactly once', async () => {
+  test('holds the lock until it completes, and releases it exactly once', async () => {
     const { feeds, released } = await start();
     const seen: string[] = [];
     const done = new Promise<void>((resolve, reject) =>
@@ -102,7 +102,7 @@ describeWithRedis('A locked Observable', () => {
     expect(released).toMatchObject([{ key: 'feed:7', outcome: 'released' }]);
   });
 
-  test('case 34: releases the lock exactly once if it fails, and passes on the same error', async () => {
+  test('releases the lock exactly once if it fails, and passes on the same error', async () => {
     const { feeds, released } = await start();
     const failing = rejection(lastValueFrom(feeds.feed(7)));
     await waitFor(() => feeds.source.observed);
@@ -114,7 +114,7 @@ describeWithRedis('A locked Observable', () => {
     expect(released).toMatchObject([{ outcome: 'released' }]);
   });
 
-  test('case 34: releases the lock exactly once and unsubscribes from the source if it is unsubscribed from', async () => {
+  test('releases the lock exactly once and unsubscribes from the source if it is unsubscribed from', async () => {
     const { feeds, released } = await start();
     const subscription = feeds.feed(7).subscribe();
     await waitFor(() => feeds.source.observed);
@@ -126,7 +126,7 @@ describeWithRedis('A locked Observable', () => {
     expect(released).toMatchObject([{ outcome: 'released' }]);
   });
 
-  test('case 34: stops a synchronous source as soon as the subscriber unsubscribes', async () => {
+  test('stops a synchronous source as soon as the subscriber unsubscribes', async () => {
     const { feeds, released } = await start();
     expect(await lastValueFrom(feeds.endless(7).pipe(take(2), toArray()))).toEqual([7, 8]);
     expect(feeds.calls).toBeLessThan(10);
@@ -135,7 +135,7 @@ describeWithRedis('A locked Observable', () => {
     expect(released).toHaveLength(1);
   });
 
-  test('case 34: leaves the queue and leaks no lock if it is unsubscribed from while waiting', async () => {
+  test('leaves the queue and leaks no lock if it is unsubscribed from while waiting', async () => {
     const { feeds, locks, acquired } = await start();
     const refused = recordEvents(locks, 'refused');
     const elsewhere = await fixture.lockElsewhere('feed:7');
@@ -152,7 +152,7 @@ describeWithRedis('A locked Observable', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('case 34: releases the lock without calling the method if it is unsubscribed from immediately', async () => {
+  test('releases the lock without calling the method if it is unsubscribed from immediately', async () => {
     const { feeds } = await start();
     for (let times = 0; times < 50; times++) feeds.waiting(7).subscribe().unsubscribe();
     await fixture.expectNothingLocked();
@@ -160,7 +160,7 @@ describeWithRedis('A locked Observable', () => {
     expect(feeds.calls).toBe(1);
   });
 
-  test('case 34: ends with a LockLostError that has the last value if the lock was lost', async () => {
+  test('ends with a LockLostError that has the last value if the lock was lost', async () => {
     const { feeds } = await start();
     const failing = rejection(lastValueFrom(feeds.feed(7)));
     await waitFor(() => feeds.source.observed);
@@ -172,7 +172,7 @@ describeWithRedis('A locked Observable', () => {
     expect(error).toMatchObject({ reason: 'taken', result: 'last' });
   });
 
-  test("case 34: completes empty with onBusy: 'skip', and needs no declared type with returns: 'observable'", async () => {
+  test("completes empty with onBusy: 'skip', and needs no declared type with returns: 'observable'", async () => {
     const { feeds } = await start();
     expect(await lastValueFrom(feeds.undeclared(7).pipe(toArray()))).toEqual([7, 'feed:7']);
     await fixture.lockElsewhere('feed:7');

@@ -89,7 +89,7 @@ describeWithRedis('A locked @Sse route', () => {
       };
     };
 
-    test.each(ROUTES)(`case 34: holds the lock until the client disconnects: %s on ${platform}`, async (route) => {
+    test.each(ROUTES)(`holds the lock until the client disconnects: %s on ${platform}`, async (route) => {
       const { server, feed, released } = await start();
       const stream = await server.open(`/${route}/7`);
       await stream.untilText('open 7 under feed:7');
@@ -103,41 +103,35 @@ describeWithRedis('A locked @Sse route', () => {
       expect(feed.source.observed).toBe(false);
     });
 
-    test.each(ROUTES)(
-      `case 34: holds the lock until the stream completes or fails: %s on ${platform}`,
-      async (route) => {
-        const { server, feed, released } = await start();
-        for (const end of ['complete', 'error'] as const) {
-          const stream = await server.open(`/${route}/7`);
-          await stream.untilText('open 7 under feed:7');
-          expect(await fixture.lockedKeys()).toEqual(['feed:7']);
-          if (end === 'error') feed.source.error(new Error('it broke'));
-          else feed.source.complete();
-          feed.source = new Subject();
-          expect(await stream.rest()).toContain(end === 'error' ? 'event: error' : 'open 7');
-          await fixture.expectNothingLocked();
-        }
-        await waitFor(() => released.length > 1);
-        expect(released).toMatchObject([{ outcome: 'released' }, { outcome: 'released' }]);
-      },
-    );
-
-    test.each(ROUTES)(
-      `case 34: takes no lock if the client disconnects while waiting: %s on ${platform}`,
-      async (route) => {
-        const { server, feed, acquired, refused } = await start();
-        const elsewhere = await fixture.lockElsewhere('feed:7');
-        const { requested } = await fixture.watchRequests('feed:7');
-        const { client } = server.begin(`/${route}/7`);
-        await requested();
-        client.abort();
-        await waitFor(() => refused.length > 0);
-        expect(refused).toMatchObject([{ key: 'feed:7', code: 'LOCK_ABORTED' }]);
-        await elsewhere.release();
+    test.each(ROUTES)(`holds the lock until the stream completes or fails: %s on ${platform}`, async (route) => {
+      const { server, feed, released } = await start();
+      for (const end of ['complete', 'error'] as const) {
+        const stream = await server.open(`/${route}/7`);
+        await stream.untilText('open 7 under feed:7');
+        expect(await fixture.lockedKeys()).toEqual(['feed:7']);
+        if (end === 'error') feed.source.error(new Error('it broke'));
+        else feed.source.complete();
+        feed.source = new Subject();
+        expect(await stream.rest()).toContain(end === 'error' ? 'event: error' : 'open 7');
         await fixture.expectNothingLocked();
-        expect([acquired.length, feed.source.observed]).toEqual([0, false]);
-      },
-    );
+      }
+      await waitFor(() => released.length > 1);
+      expect(released).toMatchObject([{ outcome: 'released' }, { outcome: 'released' }]);
+    });
+
+    test.each(ROUTES)(`takes no lock if the client disconnects while waiting: %s on ${platform}`, async (route) => {
+      const { server, feed, acquired, refused } = await start();
+      const elsewhere = await fixture.lockElsewhere('feed:7');
+      const { requested } = await fixture.watchRequests('feed:7');
+      const { client } = server.begin(`/${route}/7`);
+      await requested();
+      client.abort();
+      await waitFor(() => refused.length > 0);
+      expect(refused).toMatchObject([{ key: 'feed:7', code: 'LOCK_ABORTED' }]);
+      await elsewhere.release();
+      await fixture.expectNothingLocked();
+      expect([acquired.length, feed.source.observed]).toEqual([0, false]);
+    });
 
     test.each(['no-wait', 'no-wait-handler', 'short-wait', 'short-wait-handler'])(
       `reports a busy lock to the client without the key: %s on ${platform}`,

@@ -79,7 +79,7 @@ describeWithRedisServer('Replies that are lost or late', () => {
   });
 
   test.each(['lost', 'late'] as const)(
-    'case 16: a caller with a ttl of 1 s gets a lease of 1 s after a caller with 1 h, whose reply was %s, has left',
+    'a caller with a ttl of 1 s gets a lease of 1 s after a caller with 1 h, whose reply was %s, has left',
     async (fate) => {
       const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
       const stop = new AbortController();
@@ -103,7 +103,7 @@ describeWithRedisServer('Replies that are lost or late', () => {
     },
   );
 
-  test('case 17: the next holder has its own lease if the lock is handed over while replies to renewals are late', async () => {
+  test('the next holder has its own lease if the lock is handed over while replies to renewals are late', async () => {
     const { first, other, proxy, client } = await scene(2_000);
     await first.release();
     const mine = await client.acquire('order', { ttl: '2s' });

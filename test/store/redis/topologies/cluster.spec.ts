@@ -26,7 +26,7 @@ describeWithRedisServer('A Cluster', () => {
   };
   testStoreContract(storeContract(open, { lacks: ['listening'] }));
 
-  test('case 42: locks, queues and releases any key, and leaves only the counters', async () => {
+  test('locks, queues and releases any key, and leaves only the counters', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     for (const key of ['a', '{a}b', 'a{}b', '}{', '{}', 'a:b', 'x{y', '\\', '中文', '😀', ' ', '__proto__']) {
       const held = await one.acquire(key);
@@ -112,7 +112,7 @@ describeWithRedisServer('A Cluster', () => {
     }
   });
 
-  test('case 47: works for the user that docs/redis-setups.md describes, and needs no other permission', async () => {
+  test('works for the user that docs/redis-setups.md describes, and needs no other permission', async () => {
     const rights = [
       ...documentedPermissions(fixture.prefix),
       '+cluster|slots',

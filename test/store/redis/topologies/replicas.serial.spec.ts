@@ -54,7 +54,7 @@ describeWithRedisServer('Acknowledgement by replicas', () => {
     return error as LockUnavailableError;
   };
 
-  test('case 46: sends no WAIT when it is off', async () => {
+  test('sends no WAIT when it is off', async () => {
     const client = fixture.client({ replicas: { ack: 1 } });
     // At its start it asks whether there is WAIT.
     await connected(client);
@@ -84,7 +84,7 @@ describeWithRedisServer('Acknowledgement by replicas', () => {
     },
   );
 
-  test('case 46: with one of two replicas paused, succeeds for 1 and quorum, but times out for 2 and leaves nothing behind', async () => {
+  test('with one of two replicas paused, succeeds for 1 and quorum, but times out for 2 and leaves nothing behind', async () => {
     const client = fixture.client();
     // Both have been seen.
     await client.run('order', () => undefined, { replicas: { ack: 'quorum', timeout: '5s' } });
@@ -103,7 +103,7 @@ describeWithRedisServer('Acknowledgement by replicas', () => {
     }
   });
 
-  test('case 47: works for the user that docs/redis-setups.md describes, with WAIT', async () => {
+  test('works for the user that docs/redis-setups.md describes, with WAIT', async () => {
     await makeUser([master], fixture.prefix, [...documentedPermissions(fixture.prefix), '+wait']);
     const client = fixture.client({ connection: { port: master.port, username: fixture.prefix, password: 'secret' } });
     for (const ack of [1, 'quorum'] as const)

@@ -20,7 +20,7 @@ describeWithRedisServer('Ten processes, and a master with replicas and Sentinels
     await Promise.all([group.stop(), counters.stop()]);
   });
 
-  test('case 43: all keep working without overlap, and with growing tokens, when the master is killed', async () => {
+  test('all keep working without overlap, and with growing tokens, when the master is killed', async () => {
     const prefix = uniquePrefix();
     const { connection } = group;
     const pool = new WorkerPool({

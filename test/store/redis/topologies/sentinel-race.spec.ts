@@ -22,7 +22,7 @@ describeWithRedisServer('A failover that is announced while a client looks up th
     await group.stop();
   });
 
-  test('case 43: lets both the command and the subscriber connection recover by themselves', async () => {
+  test('lets both the command and the subscriber connection recover by themselves', async () => {
     const [holder, waiter] = [fixture.client(), fixture.client()];
     const held = await holder.acquire('order', { ttl: '2s' });
     const waiting = waiter.acquire('order', { wait: '5s' }).catch(() => undefined);

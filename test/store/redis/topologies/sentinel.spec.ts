@@ -103,7 +103,7 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
     await fixture.client().run('unheard', (lock) => expect(lock.fencingToken).toBeGreaterThan(held.fencingToken));
   }, 180_000);
 
-  test('case 43: keeps serving all clients with growing tokens when the master is killed, and reports the lost locks', async () => {
+  test('keeps serving all clients with growing tokens when the master is killed, and reports the lost locks', async () => {
     const contenders = Array.from({ length: 5 }, () => fixture.client({ ttl: '2s' }));
     const lost: string[] = [];
     const holder = fixture.client({ ttl: '3s' });

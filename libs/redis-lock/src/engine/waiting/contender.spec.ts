@@ -114,7 +114,7 @@ describe('A contender', () => {
     });
 
     test.each(['this process', 'another one'])(
-      'case 5: has its whole lease left when it acquires from %s after a wait longer than the lease',
+      'has its whole lease left when it acquires from %s after a wait longer than the lease',
       async (who) => {
         const { client } = fixture.client();
         const theirs = who === 'this process' ? await client.acquire(key) : await fixture.heldElsewhere(key);
