@@ -4,13 +4,13 @@ import { SERVER_VERSIONS } from '../lib/server-versions.mjs';
 /** The folders and specs in `test` that `npm run test:long` runs. `npm test` runs all others. */
 const LONG = [
   // Campaigns and mutants
-  'articles',
   'campaigns/chaos',
   'campaigns/history',
   'campaigns/siege',
   'campaigns/simulation/(mixed|proof|redis|simulation|ticks)',
   'cli/conformance-rules',
   'engine/promises/other-stores',
+  'simpler-locks',
   'store/contract/(breaks|lacks)',
   'transactions/nesting',
   // Failovers, outages, load, and processes that are stopped or killed

@@ -23,9 +23,7 @@ class Pool {
   }
 }
 
-// "A lock for a limited resource": pools as the articles make them, rung by rung. Each test shows on a real Redis that the
-// simpler form fails, and that the semaphore of this library does not.
-describeWithRedisServer('Pools, as the articles describe them', () => {
+describeWithRedisServer("Where a simpler pool fails, our semaphore doesn't:", () => {
   const fixture = LockFixture.use();
   let redis: Redis;
   let nodes: [LockClient, LockClient];

@@ -10,8 +10,7 @@ const TTL = 10_000;
 /** What is taken off a lease for clocks that run at different speeds: 1 % and 2 ms. */
 const DRIFT = TTL / 100 + 2;
 
-// The steps of the article: the time before, the same lock on all nodes one after the other, the time after, and what is left.
-describeWithRedisServer('Redlock, as the articles describe it', () => {
+describeWithRedisServer("Where a lock on one server fails, Redlock doesn't:", () => {
   const servers = RedlockServers.use();
 
   /** On how many nodes anybody holds the lock, the first ones left out. */

@@ -15,9 +15,7 @@ import { deferred, waitFor } from '../support/wait-for.js';
 
 const MINUTE = 60_000;
 
-// What the articles about locks in Redis claim, rung by rung: each test shows on a real Redis that the simpler form
-// fails, and that the lock of this library does not.
-describeWithRedisServer('The claims of the articles', () => {
+describeWithRedisServer("Where a simpler lock fails, ours doesn't:", () => {
   const fixture = LockFixture.use();
   let redis: Redis;
   /** The key of the simpler locks. */
@@ -461,7 +459,7 @@ describeWithRedisServer('The claims of the articles', () => {
       await fixture.expectNothingLeft();
     });
 
-    test("stock: the articles' lock per user doesn't protect the shared stock; a condition in the write does", async () => {
+    test("stock: a lock per user doesn't protect the shared stock; a condition in the write does", async () => {
       const [{ shop, locks }] = (await startNodes(1)) as [Node];
       const everybodyBuys = async (buy: () => Promise<boolean>): Promise<number> => {
         const users = range(40).map(async (user) => locks.run(lockKey`order:${user}`, buy));

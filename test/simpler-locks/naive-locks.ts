@@ -1,10 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
 
-// The rungs of the ladder that articles about locks in Redis climb. Each is right about something and wrong about the
-// next thing; the tests show both.
+// Simpler locks. Each mends one fault of the one before it, and has another; the tests show both.
 
-/** The first rung: SETNX, and then EXPIRE. */
+/** SETNX, and then EXPIRE. */
 export class TwoStepLock {
   constructor(
     private readonly redis: Redis,

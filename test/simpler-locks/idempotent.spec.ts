@@ -39,9 +39,7 @@ class Provider {
   }
 }
 
-// "A payment callback is delivered more than once": idempotent calls as the articles make them, rung by rung. Each test
-// shows on a real Redis that the simpler form fails, and that the call of this library does not.
-describeWithRedisServer('Idempotent calls, as the articles describe them', () => {
+describeWithRedisServer("Where simpler idempotent calls fail, ours don't:", () => {
   const fixture = LockFixture.use();
   let provider: Provider;
   let nodes: [LockClient, LockClient];
