@@ -148,17 +148,6 @@ export function planOf(seed, topology = topologyOf(seed)) {
 }
 
 /**
- * Parses a printed plan. Also accepts the names that releases up to 1.0.0-rc.2 used.
- *
- * @param {string} text
- * @returns {Plan}
- */
-export function parsePlan(text) {
-  const { deeds, deaf, wrong, ...plan } = JSON.parse(text.replace('"trouble"', '"interruption"'));
-  return { operations: deeds, lateGrants: deaf, clockError: wrong, ...plan };
-}
-
-/**
  * Adds faults in which one server refuses writes. All have the same cause, because a client logs only the first cause
  * when refusals follow each other closely.
  *

@@ -1,7 +1,7 @@
 import { zero } from '../lib/campaign/figures.mjs';
 import { loadLibrary } from './library.mjs';
 import { mixedPlanOf } from './mixed/plan.mjs';
-import { parsePlan, planOf } from './plan.mjs';
+import { planOf } from './plan.mjs';
 import { play } from './play.mjs';
 import { shrink } from './shrink.mjs';
 import { redlockTaskPlanOf, taskPlanOf } from './tasks/plan.mjs';
@@ -79,7 +79,7 @@ async function search({ library, seed, ms, seeds = Infinity, ticks, calls, topol
 export async function run({ plan, library: folder, json, ...options }, said) {
   const library = await loadLibrary(folder);
   if (plan !== undefined) {
-    const violations = await replay(library, parsePlan(plan), said);
+    const violations = await replay(library, JSON.parse(plan), said);
     return [
       zero(
         'broken rules',

@@ -1,22 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
 import { UsageError } from '../../../scripts/lib/campaign/options.mjs';
 import { readOptions } from '../../../scripts/simulate/options.mjs';
-import { parsePlan, planOf } from '../../../scripts/simulate/plan.mjs';
+import { planOf } from '../../../scripts/simulate/plan.mjs';
 
 describe('The options of a simulation', () => {
   test('are parsed', () => {
     const plan = JSON.stringify(planOf(1, 'single'));
     const args = ['--minutes', '0.5', '--seed', '42', '--seeds', '7', '--topology', 'redlock', '--plan', plan];
     expect(readOptions(args)).toEqual({ ms: 30_000, seed: 42, seeds: 7, topology: 'redlock', plan, json: false });
-  });
-
-  test('accept a plan that an earlier release printed', () => {
-    expect(parsePlan('{"deeds":["fair","trouble"],"deaf":0.1,"wrong":1,"faults":[]}')).toEqual({
-      operations: ['fair', 'interruption'],
-      lateGrants: 0.1,
-      clockError: 1,
-      faults: [],
-    });
   });
 
   test.each([
