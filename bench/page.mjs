@@ -62,14 +62,6 @@ const PARTS = {
     );
   },
 
-  async tasks() {
-    const rows = Object.values(await measure('shared-tick.mjs'));
-    await writeTable(
-      'node bench/shared-tick.mjs',
-      rows.map(({ guard, catchUp }) => [guard, catchUp].map(rounded)),
-    );
-  },
-
   async load() {
     const rows = Object.values(await measure('load.mjs', '--nest', '12,11,10'));
     await writeTable(
