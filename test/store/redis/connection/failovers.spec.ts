@@ -128,6 +128,14 @@ describeWithRedisServer('A connection through a Sentinel', () => {
     expect([await port, sentinelReconnectStrategy.mock.calls]).toEqual([replica.port, [[1]]]);
   });
 
+  test("gives up after one round in a copy that doesn't retry, such as a probe", async () => {
+    const { proxy, connection } = await start();
+    const copy = (await open(connection)).duplicate({ sentinelRetryStrategy: () => null }).on('error', () => {});
+    fixture.closeLater(() => copy.disconnect());
+    proxy.refuse();
+    await expect(copy.connect()).rejects.toThrow(/retry is disabled.*ECONNREFUSED/);
+  });
+
   describeWithTls('with tls', () => {
     test.each([true, false])('encrypts if enableTLSForSentinelMode is true: %s', async (isOn) => {
       const { master, connection } = await start();
@@ -138,6 +146,19 @@ describeWithRedisServer('A connection through a Sentinel', () => {
       const tls = { ca: readFileSync(certificate.file) };
       const { stream } = await open({ ...connection, natMap, tls, enableTLSForSentinelMode: isOn });
       expect('encrypted' in stream).toBe(isOn);
+    });
+
+    test('keeps its listener while the handshake with the master fails', async () => {
+      const { master, proxy, connection, listening } = await start();
+      let subscriptions = 0;
+      proxy.translator = () => (chunk) => ((subscriptions += Number(chunk.includes('+switch-master'))), chunk);
+      const natMap = { [`127.0.0.1:${master.port}`]: { host: '127.0.0.1', port: (await fixture.proxy(1)).port } };
+      const onClose = jest.fn();
+      const redis = openRedis({ ...connection, natMap, tls: {}, enableTLSForSentinelMode: true }, 10_000);
+      fixture.closeLater(() => redis.disconnect());
+      redis.on('close', onClose);
+      await Promise.all([listening(), waitFor(() => onClose.mock.calls.length >= 4)]);
+      expect(subscriptions).toBe(1);
     });
   });
 

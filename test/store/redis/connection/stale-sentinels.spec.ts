@@ -1,7 +1,8 @@
 import { once } from 'node:events';
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import type { Redis, RedisOptions } from 'ioredis';
 import { openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
+import { SENTINEL_DOWN } from '../../../../libs/redis-lock/src/store/redis/ioredis/sentinel-errors.js';
 import { askPatiently } from '../../../../scripts/lib/topologies/ask.mjs';
 import { startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
@@ -25,7 +26,7 @@ describeWithRedisServer('A connection through two Sentinels that name different 
     const [first, second] = await Promise.all([startSide(), startSide()]);
     const open = (options?: RedisOptions) => {
       const sentinels = [first, second].map(({ sentinel }) => ({ port: sentinel.port, family: 4 }));
-      const redis = openRedis({ name: 'locks', sentinels, ...options }, 10_000).on('error', () => {});
+      const redis = openRedis({ name: 'locks', sentinels, ...options }, 600_000).on('error', () => {});
       fixture.closeLater(() => redis.disconnect());
       const nextPort = async () =>
         new Promise((resolve) => redis.once('ready', () => resolve(redis.stream.remotePort)));
@@ -53,6 +54,20 @@ describeWithRedisServer('A connection through two Sentinels that name different 
       await redis.connect();
     }
     expect(await port).toBe(second.replica.port);
+  });
+
+  test('stops waiting for one that hangs when the other announces a failover', async () => {
+    const { first, second, open } = await start();
+    const { redis, nextPort } = open();
+    await nextPort();
+    await waitFor(async () => (await second.listeners())[0]);
+    first.sentinel.pause();
+    fixture.closeLater(() => first.sentinel.resume());
+    const [port, onDown] = [nextPort(), jest.fn()];
+    redis.on(SENTINEL_DOWN, onDown).disconnect(true);
+    await once(redis, 'connecting');
+    await second.group.failOver();
+    expect([await port, onDown.mock.calls]).toEqual([second.replica.port, []]);
   });
 
   test('stays connected if the master that it already uses is announced', async () => {

@@ -114,7 +114,7 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
       await waitFor(async () => String(await from.cluster('NODES')).includes(toId));
       await to.cluster('SETSLOT', slot, 'IMPORTING', fromId);
       await from.cluster('SETSLOT', slot, 'MIGRATING', toId);
-      const topology = Reflect.get(servers, 'cluster') as Cluster;
+      const topology = Reflect.get(Reflect.get(servers, 'discovery'), 'cluster') as Cluster;
       const lock = physicalKey(fixture.prefix, 'first');
       for (let round = 0; round < 3; round++) {
         // The replies are ASK redirections to a server that isn't in the slot table.

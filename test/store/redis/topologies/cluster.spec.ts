@@ -141,7 +141,7 @@ describeWithRedisServer('A Cluster', () => {
       warnings: { warn: () => {} },
       scripts: [],
     });
-    const topology = Reflect.get(servers, 'cluster') as Cluster;
+    const topology = Reflect.get(Reflect.get(servers, 'discovery'), 'cluster') as Cluster;
     const closing = new Promise<void>((resolve, reject) =>
       topology.prependOnceListener('refresh', () => void servers.close().then(resolve, reject)),
     );

@@ -3,7 +3,7 @@ import { openSentinel } from './sentinel-client.js';
 
 const common = { name: 'locks', sentinelCommandTimeout: 1, disconnectTimeout: 1, family: 6, connectTimeout: 7 };
 const optionsOf = (address: object, options: object): object =>
-  openSentinel(address, { ...common, sentinelRetryStrategy: () => 1, ...options }, { lazyConnect: true }).options;
+  openSentinel(address, { ...common, ...options }, { lazyConnect: true }).options;
 
 test("a Sentinel gets the defaults of ioredis, and not the master's login or TLS", () => {
   const options = optionsOf({}, { username: 'app', password: 'secret', tls: {}, db: 3 });

@@ -4,10 +4,9 @@ import { ignoreLateErrors } from './late-errors.js';
 import { SENTINEL_PORT, type Address } from './sentinel-list.js';
 
 /** The options of a connection through Sentinels, as ioredis passes them to its connector. */
-export type SentinelOptions = Omit<RedisOptions, 'sentinelRetryStrategy'> & {
+export type SentinelOptions = RedisOptions & {
   name: string;
   sentinelCommandTimeout: number;
-  sentinelRetryStrategy: (round: number) => number;
   disconnectTimeout: number;
 };
 

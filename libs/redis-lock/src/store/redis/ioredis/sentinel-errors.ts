@@ -37,9 +37,9 @@ function withTlsHint(client: Redis, what: string): SentinelError {
 }
 
 /** Has the words of ioredis, because `Reachability` also reads them from other connectors. */
-export function noMasterError(retryMs: number, last: Error | undefined): Error {
-  const reason = last ? ` Last error: ${last.message}` : '';
-  return new Error(`All sentinels are unreachable. Retrying from scratch after ${retryMs}ms.${reason}`);
+export function noMasterError(retryMs: unknown, last: Error | undefined): Error {
+  const next = typeof retryMs === 'number' ? `. Retrying from scratch after ${retryMs}ms` : ' and retry is disabled';
+  return new Error(`All sentinels are unreachable${next}.${last ? ` Last error: ${last.message}` : ''}`);
 }
 
 /** Logs {@link SENTINEL_DOWN} once for each Sentinel, because they are retried again and again. */

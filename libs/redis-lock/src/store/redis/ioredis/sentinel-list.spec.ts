@@ -41,8 +41,14 @@ const outside = { host: 'outside', port: 2 };
 test.each([
   ['an object', { 'inside:1': outside }],
   ['a function', (key: string) => (key === 'inside:1' ? outside : null)],
+  [
+    'a method',
+    function (this: { name: string }, key: string) {
+      return key === this.name ? outside : null;
+    },
+  ],
 ])('applies a natMap that is %s', (_, natMap) => {
-  const list = new SentinelList({ sentinels: [], natMap });
+  const list = new SentinelList({ sentinels: [], name: 'inside:1', natMap });
   list.discover([entry('inside', 1), entry('other', 1)]);
   expect(list.addresses).toEqual([outside, { host: 'other', port: 1 }]);
 });

@@ -61,7 +61,9 @@ export class SentinelList {
   applyNatMap(host: string, port: string): SentinelAddress {
     const { natMap } = this.options;
     const key = `${host}:${port}`;
-    return (typeof natMap === 'function' ? natMap(key) : natMap?.[key]) || { host, port: Number(port) };
+    return (
+      (typeof natMap === 'function' ? natMap.call(this.options, key) : natMap?.[key]) || { host, port: Number(port) }
+    );
   }
 
   private rotate(count: number): void {
