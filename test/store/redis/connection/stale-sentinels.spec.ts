@@ -22,8 +22,15 @@ describeWithRedisServer('A connection through two Sentinels that name different 
     return { group, sentinel, master: group.nodes[0]!, replica: group.nodes[1]!, listeners };
   }
 
-  async function start() {
+  async function start({ haveSameMaster = false } = {}) {
     const [first, second] = await Promise.all([startSide(), startSide()]);
+    if (haveSameMaster) {
+      // Without pub/sub on the servers, the Sentinels can't hear of each other, or of a failover.
+      for (const node of second.group.nodes) await askPatiently(node, 'ACL', 'SETUSER', 'default', '-publish');
+      await askPatiently(second.master, 'ACL', 'SETUSER', 'default', '-slaveof', '-replicaof');
+      await askPatiently(first.sentinel, 'SENTINEL', 'REMOVE', 'locks');
+      await askPatiently(first.sentinel, 'SENTINEL', 'MONITOR', 'locks', '127.0.0.1', second.master.port, 2);
+    }
     const open = (options?: RedisOptions) => {
       const sentinels = [first, second].map(({ sentinel }) => ({ port: sentinel.port, family: 4 }));
       const redis = openRedis({ name: 'locks', sentinels, ...options }, 600_000).on('error', () => {});
@@ -36,9 +43,9 @@ describeWithRedisServer('A connection through two Sentinels that name different 
   }
 
   test.each(['connected', 'waiting to reconnect'])('asks the one that announces a failover while %s', async (state) => {
-    const { first, second, open } = await start();
+    const { first, second, open } = await start({ haveSameMaster: true });
     const { redis, nextPort } = open();
-    expect(await nextPort()).toBe(first.master.port);
+    expect(await nextPort()).toBe(second.master.port);
     await waitFor(async () => (await second.listeners())[0]);
     const port = nextPort();
     if (state !== 'connected') {
@@ -57,7 +64,7 @@ describeWithRedisServer('A connection through two Sentinels that name different 
   });
 
   test('stops waiting for one that hangs when the other announces a failover', async () => {
-    const { first, second, open } = await start();
+    const { first, second, open } = await start({ haveSameMaster: true });
     const { redis, nextPort } = open();
     await nextPort();
     await waitFor(async () => (await second.listeners())[0]);
@@ -68,6 +75,16 @@ describeWithRedisServer('A connection through two Sentinels that name different 
     await once(redis, 'connecting');
     await second.group.failOver();
     expect([await port, onDown.mock.calls]).toEqual([second.replica.port, []]);
+  });
+
+  test('stays with the first if the second replaces another master than ours', async () => {
+    const { first, second, open } = await start();
+    const { nextPort } = open();
+    await nextPort();
+    await waitFor(async () => (await second.listeners())[0]);
+    const port = nextPort();
+    await second.group.failOver();
+    expect(await port).toBe(first.master.port);
   });
 
   test('stays connected if the master that it already uses is announced', async () => {

@@ -1,7 +1,8 @@
 import { expect, jest, test } from '@jest/globals';
-import type { ClusterOptions } from 'ioredis';
+import type { Cluster, ClusterOptions } from 'ioredis';
 import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/connection/cluster-connection.js';
 import { ask } from '../../../../scripts/lib/topologies/ask.mjs';
+import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
@@ -51,13 +52,35 @@ describeWithRedisServer('A Cluster whose server changes its address', () => {
     },
   );
 
-  test('ends a subscription at an address that is no longer a master', async () => {
+  test('ends a subscription at an address that has left the Cluster', async () => {
     const { connection, move } = await connect();
     const inbox = connection.openInbox();
     fixture.closeLater(() => inbox?.disconnect());
     await waitFor(() => inbox?.status === 'ready');
     move();
     expect(await waitFor(() => inbox?.status === 'end')).toBe(true);
+  });
+
+  test('keeps a subscription at a master that has become a replica', async () => {
+    await using cluster = await startCluster({ masters: 1, replicasPerMaster: 1 });
+    const source = { cluster: cluster.seeds };
+    const connection = new ClusterConnection({
+      source,
+      commandTimeoutMs: 10_000,
+      scripts: [],
+      warnings: { warn() {} },
+    });
+    fixture.closeLater(async () => connection.close());
+    await connection.untilReady('order', 20_000, 'order');
+    const inbox = connection.openInbox()!;
+    fixture.closeLater(() => inbox.disconnect());
+    await waitFor(() => inbox.status === 'ready');
+    // The table is edited, because a real one can omit the old master for a moment after a failover.
+    const discovery = Reflect.get(Reflect.get(connection, 'discovery'), 'cluster') as Cluster;
+    const ports = [cluster.nodes.find(({ port }) => port !== inbox.options.port)!.port, inbox.options.port];
+    discovery.slots.fill(ports.map((port) => `127.0.0.1:${port}`));
+    discovery.emit('refresh');
+    expect(inbox.stream.writable).toBe(true);
   });
 
   test('neither starts over nor warns if only new connections fail', async () => {

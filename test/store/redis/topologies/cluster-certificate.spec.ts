@@ -90,6 +90,8 @@ test("A Cluster presents a renewed client certificate, and keeps it while the ne
   const tls = clusterTls(Object.defineProperty({}, 'cert', { enumerable: true, get }), []);
   get.mockReturnValue('new');
   expect({ ...tls }.cert).toBe('new');
+  get.mockReturnValue(undefined as never);
+  expect({ ...tls }.cert).toBe('new');
   get.mockImplementation(() => {
     throw new Error('ENOENT');
   });

@@ -222,9 +222,10 @@ export class ClusterConnection implements Servers {
       this.nodes.delete(address);
       this.retiredGenerations += node.generation + 1;
       void node.retire();
-      // A node that leaves the Cluster keeps its subscribers, but gets no more messages.
-      for (const [inbox, at] of this.inboxes) if (at === address) inbox.disconnect();
     }
+    // A node that leaves the Cluster keeps its subscribers, but gets no more messages. A replica still gets them.
+    for (const [inbox, at] of this.inboxes)
+      if (!this.nodes.has(at) && !this.discovery.slots.some((nodes) => nodes?.includes(at))) inbox.disconnect();
   }
 
   private unreachableError(name: string, waitedMs = Infinity): LockUnavailableError {

@@ -28,12 +28,12 @@ export function clusterTls(
   return ours;
 }
 
-/** Keeps the last value while a getter throws, say for a missing file: ioredis would never connect again. */
+/** Keeps the last value if it is deleted, or while its getter throws, after which ioredis would never connect again. */
 function latestOf(tls: ConnectionOptions, name: keyof ConnectionOptions): () => unknown {
   let value = tls[name];
   return () => {
     try {
-      return (value = tls[name]);
+      return (value = tls[name] ?? value);
     } catch {
       return value;
     }

@@ -107,6 +107,17 @@ describe('A listener for failovers', () => {
     expect(client.announced).toBe(announced);
   });
 
+  test.each([
+    ['+switch-master', 'locks old 1 new 2'],
+    ['+promoted-slave', 'slave new:2 new 2 @ locks old 1'],
+  ])('reports the Sentinel and both masters of %s', (channel, text) => {
+    const [client, onFailover] = [clientWith(['0']), jest.fn()];
+    new FailoverListener('locks', () => client as unknown as Redis, onFailover).listenTo([{ port: 3 }]);
+    client.emit('message', channel, text);
+    jest.runAllTimers();
+    expect(onFailover.mock.calls).toEqual([[{ port: 3 }, 'new 2', 'old 1']]);
+  });
+
   test.each(['ready', 'close'])("listens through the previous client until the next one's %s event", async (event) => {
     const [previous, next, onFailover] = [clientWith(['0']), clientWith(['0']), jest.fn()];
     const failovers = new FailoverListener(

@@ -41,7 +41,7 @@ export class FailoverListener {
   constructor(
     private readonly masterName: string,
     private readonly open: (sentinel: Address) => Redis,
-    private readonly onFailover: (newMaster: string | undefined, sentinel: Address) => void,
+    private readonly onFailover: (sentinel: Address, newMaster?: string, replaced?: string) => void,
   ) {}
 
   /** Opens a client for each Sentinel. The previous ones stay until the first of the list listens or fails. */
@@ -57,8 +57,8 @@ export class FailoverListener {
   private listen(sentinel: Address, onSettled: () => unknown): void {
     const { masterName } = this;
     const client = this.open(sentinel);
-    const announce = (address?: string[]): unknown =>
-      this.clients.has(client) && this.onFailover(address?.join(' '), sentinel);
+    const announce = (...masters: string[][]): unknown =>
+      this.clients.has(client) && this.onFailover(sentinel, ...masters.map((address) => address.join(' ')));
     let knownEpoch: number | undefined;
     let timesBehind = 0;
     let isOurDelay = false;
@@ -80,10 +80,11 @@ export class FailoverListener {
       void Promise.allSettled([catchUp(), client.subscribe(SWITCHED), client.subscribe(PROMOTED)]).then(onSettled);
     });
     client.on('message', (channel: string, text: string) => {
-      if (channel === SWITCHED && text.startsWith(`${masterName} `)) announce(text.split(' ').slice(-2));
+      const words = text.split(' ');
+      if (channel === SWITCHED && text.startsWith(`${masterName} `)) announce(words.slice(-2), words.slice(-4, -2));
       // The Sentinel that leads a failover announces it only after waiting for all replicas, also for retired ones.
       if (channel === PROMOTED && text.includes(` @ ${masterName} `))
-        time.setTimeout(() => announce(text.split(' ').slice(2, 4)), SPREAD_MS).unref();
+        time.setTimeout(() => announce(words.slice(2, 4), words.slice(-2)), SPREAD_MS).unref();
     });
   }
 }
