@@ -1,10 +1,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Janitor } from './janitor.mjs';
 import { root, run } from './run.mjs';
+
+const CACHE = 'node_modules/.cache';
 
 /** A copy of the checkout with its packages and builds. It is deleted when this process ends. */
 export class CheckoutCopy {
@@ -14,13 +16,24 @@ export class CheckoutCopy {
   /** @param {{ linked?: boolean }} [options] `linked`: shares the files if it can, so don't change their contents */
   static async make({ linked = false } = {}) {
     const copy = new CheckoutCopy();
-    const cp = (/** @type {string} */ flags) => run('cp', [flags, `${root}.`, copy.folder]);
-    await cp(linked ? '-al' : '-a').catch(() => {
-      // Hard links can't cross file systems.
-      rmSync(copy.folder, { recursive: true });
-      return cp('-a');
-    });
+    // Hard links can't cross file systems.
+    const flags = linked && statSync(root).dev === statSync(copy.folder).dev ? '-al' : '-a';
+    await copy.#add('.', flags, ['node_modules']);
+    await copy.#add('node_modules', flags, ['.cache']);
+    await copy.#add(`${CACHE}/redis-lock`, '-a', []);
+    // Servers and earlier releases are large, and don't depend on the installed packages.
+    for (const name of ['servers', 'releases']) {
+      mkdirSync(join(root, CACHE, name), { recursive: true });
+      symlinkSync(join(root, CACHE, name), join(copy.folder, CACHE, name));
+    }
     return copy;
+  }
+
+  /** @param {string} folder @param {string} flags of cp @param {string[]} except */
+  async #add(folder, flags, except) {
+    const [cwd, target] = [join(root, folder), join(this.folder, folder)];
+    mkdirSync(target, { recursive: true });
+    await run('cp', [flags, ...readdirSync(cwd).filter((name) => !except.includes(name)), target], { cwd });
   }
 
   /**
