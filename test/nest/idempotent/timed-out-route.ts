@@ -1,7 +1,8 @@
 import { AsyncResource } from 'node:async_hooks';
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
-import { RequestTimeoutException, UseGuards, type ExceptionFilter, type ExecutionContext } from '@nestjs/common';
+import { RequestTimeoutException, UseGuards } from '@nestjs/common';
+import type { ExceptionFilter, ExecutionContext, HttpException } from '@nestjs/common';
 import { Subject, takeUntil, tap } from 'rxjs';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import type { NestFixture, Platform } from '../support/nest-fixture.js';
@@ -26,6 +27,15 @@ export const withoutContext = AsyncResource.bind((callback: () => unknown) => ca
 
 export const raw = (reply: Reply): ServerResponse => reply.raw ?? (reply as unknown as ServerResponse);
 
+/** Ends a response that has begun, as Nest does before 12.7. Later versions destroy it. */
+export const ENDING_FILTER: ExceptionFilter = {
+  catch(error: HttpException, host) {
+    const reply = host.switchToHttp().getResponse<Reply>();
+    if (raw(reply).headersSent) raw(reply).end();
+    else reply.status(error.getStatus()).send(error.getResponse());
+  },
+};
+
 export const post = async (server: TestServer): Promise<TestResponse> =>
   server.post('/', {}, { 'idempotency-key': 'k' });
 
@@ -45,11 +55,13 @@ interface FirstRequest {
   timeOut: Timeout;
   filter?: ExceptionFilter;
   after: Step;
+  /** Interceptors between the lock and the handler. */
+  inner?: MethodDecorator[];
 }
 
 /** Lets a request time out. Returns what its retry gets, and how often the handler has run. */
 export async function retryAfterTimeout(fixture: NestFixture, steps: FirstRequest) {
-  const { platform = 'express', middleware, before, timeOut, filter, after } = steps;
+  const { platform = 'express', middleware, before, timeOut, filter, after, inner } = steps;
   const [started, timedOut, timer] = [deferred<ServerResponse>(), deferred(), new Subject<void>()];
   const canActivate = (context: ExecutionContext): boolean => {
     if (route.runs === 0) middleware?.(raw(context.switchToHttp().getResponse<Reply>()));
@@ -65,16 +77,16 @@ export async function retryAfterTimeout(fixture: NestFixture, steps: FirstReques
     await timedOut.promise;
     return after(reply);
   };
-  const route = oneRoute(handler, [UseGuards({ canActivate }), piped(takeUntil(timer.pipe(tap(throw408))))]);
+  const route = oneRoute(handler, [UseGuards({ canActivate }), piped(takeUntil(timer.pipe(tap(throw408))))], inner);
   const server = await fixture.server({
     controllers: [route],
     platform,
     configure: (app) => filter && app.useGlobalFilters(filter),
   });
-  const first = post(server);
+  const first = Promise.allSettled([post(server)]);
   await timeOut(await started.promise, () => timer.next());
   timedOut.resolve();
-  await Promise.allSettled([first]);
+  await first;
   const { status, json, headers } = await retry(server);
   return {
     status,
