@@ -29,6 +29,9 @@ async function* slowRows() {
   for (const row of 'ab') yield await nextTurn(row);
 }
 
+/** Nest 12.7 itself destroys a handler's late stream. It doesn't see an interceptor's, which is left to the library. */
+const returning = (result: unknown) => ({ after: () => undefined, inner: [piped(map(() => result))] });
+
 describeWithRedis('After a timeout, an idempotent handler', () => {
   const fixture = NestFixture.use();
   const timeOut = TIMEOUTS.interceptor;
@@ -67,8 +70,8 @@ describeWithRedis('After a timeout, an idempotent handler', () => {
       'closes the file that it returns too late for its %s',
       async (by) => {
         const file = createReadStream(import.meta.filename);
-        const after = () => new StreamableFile(file);
-        expect(await retryAfterTimeout(fixture, { platform, timeOut: TIMEOUTS[by], after })).toMatchObject(NOT_KEPT);
+        const steps = { platform, timeOut: TIMEOUTS[by], ...returning(new StreamableFile(file)) };
+        expect(await retryAfterTimeout(fixture, steps)).toMatchObject(NOT_KEPT);
         expect(file.destroyed).toBe(true);
       },
     );
@@ -86,13 +89,13 @@ describeWithRedis('After a timeout, an idempotent handler', () => {
   ])('leaves a stream open %s', async (_, open, use) => {
     const stream = open();
     use(stream);
-    await retryAfterTimeout(fixture, { timeOut, after: () => new StreamableFile(stream) });
+    await retryAfterTimeout(fixture, { timeOut, ...returning(new StreamableFile(stream)) });
     expect(await text(stream)).toMatch(/^import/);
   });
 
   test('ignores the error of a stream that nobody will read', async () => {
     const stream = new PassThrough();
-    await retryAfterTimeout(fixture, { timeOut, after: () => stream });
+    await retryAfterTimeout(fixture, { timeOut, ...returning(stream) });
     expect(() => stream.emit('error', new Error('gone'))).not.toThrow();
   });
 

@@ -1,7 +1,7 @@
 import { expect, jest, test } from '@jest/globals';
 import { Injectable, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { Server } from '@nestjs/microservices';
+import { Server, type NestMicroservice } from '@nestjs/microservices';
 import { Cron, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { CronJob } from 'cron';
@@ -120,12 +120,12 @@ describeWithRedisServer('An application with a leader, tasks and the dashboard',
     return { app, logger };
   }
 
-  test('starts nothing twice when init() of a microservice repeats the startup hooks', async () => {
+  test('starts nothing twice when a microservice repeats the startup hooks, as init() does on older Nests', async () => {
     const { app, logger } = await microservice();
     const locks = app.get(LockService);
     const [hook, elect] = [jest.spyOn(locks, 'onApplicationBootstrap'), jest.spyOn(locks, 'elect')];
-    await app.init();
     await app.listen();
+    await (app as NestMicroservice).registerModules();
     expect([hook.mock.calls.length, elect.mock.calls.length, logger.of('warn')]).toEqual([2, 1, []]);
   });
 
