@@ -26,6 +26,7 @@ export const SHORT_RUN = {
   'handler-fastify': [OWN, 'redis-semaphore'],
   idempotent: [OWN, '@node-idempotency/nestjs'],
   'idempotent-fastify': [OWN, '@node-idempotency/nestjs'],
+  'idempotent-10kb': [OWN, '@node-idempotency/nestjs'],
   'burst-200': [...CONTENDED, 'simple-redis-mutex'],
   'sustained-200': CONTENDED,
   processes: CONTENDED,

@@ -9,6 +9,17 @@ const CONNECTIONS = 64;
 /** The argument of each decorator. */
 const KEYS = { Locked: 'order:<id>', LockedHandler: 'order:<params.id>', IdempotentHandler: 'order:<params.id>' };
 
+/** The lines of an order: 10 kB of JSON. */
+const LINES = Array.from({ length: 60 }, (_, at) => ({
+  sku: `SKU-${1000 + at}`,
+  title: `An article with the number ${at}`,
+  quantity: 1 + (at % 4),
+  price: { amount: 1999 + at, currency: 'EUR' },
+  tags: ['sale', 'new'],
+  isGift: false,
+  note: null,
+}));
+
 /**
  * @typedef {'Express' | 'Fastify'} Platform
  * @typedef {keyof typeof KEYS} Guard
@@ -24,6 +35,7 @@ export const routeWorkloads = [
   routeWork('handler-fastify', 'Fastify', 'orders', 'LockedHandler'),
   routeWork('idempotent', 'Express', 'orders', 'IdempotentHandler'),
   routeWork('idempotent-fastify', 'Fastify', 'orders', 'IdempotentHandler'),
+  routeWork('idempotent-10kb', 'Fastify', 'orders', 'IdempotentHandler', LINES),
 ];
 
 /**
@@ -31,13 +43,14 @@ export const routeWorkloads = [
  * @param {Platform} platform
  * @param {'orders' | 'views'} route only an order takes a lock
  * @param {Guard} [guard] this library's decorator on an order
+ * @param {object[]} [lines] what each request and each response also carry
  * @returns {import('./index.mjs').Workload}
  */
-function routeWork(name, platform, route, guard = 'Locked') {
+function routeWork(name, platform, route, guard = 'Locked', lines) {
   const isIdempotent = guard === 'IdempotentHandler';
   return {
     name,
-    title: `A Nest route on ${platform}, ${CONNECTIONS} connections, ${route === 'orders' ? `@${guard}, a key per request` : 'no lock'}`,
+    title: `A Nest route on ${platform}, ${CONNECTIONS} connections, ${route === 'orders' ? `@${guard}, a key per request` : 'no lock'}${lines ? ', 10 kB each way' : ''}`,
     takes: (competitor) => isOwn(competitor) || competitor.group === (isIdempotent ? 'idempotency' : 'peer'),
     staysWarm: true,
     columns: [
@@ -48,7 +61,7 @@ function routeWork(name, platform, route, guard = 'Locked') {
     run: (context, competitor) =>
       context.withWorkers(1, async (workers) => {
         let served = 0;
-        const work = () => ({ served: ++served });
+        const work = () => (lines ? { served: ++served, lines } : { served: ++served });
         const [url] = await Promise.all([serve(context, competitor, platform, guard, work), workers.all('ready')]);
         workers.send('start', url);
         await workers.all('idle');
@@ -63,15 +76,16 @@ function routeWork(name, platform, route, guard = 'Locked') {
         // Nest and its platforms take several thousand requests to warm up.
         return context.repeat(3_000, (ms) => measure(context.counters, () => load(route, 2 * ms)));
       }),
-    worker: (_, side) => sendRequests(side, isIdempotent),
+    worker: (_, side) => sendRequests(side, isIdempotent, JSON.stringify({ amount: 1, lines })),
   };
 }
 
 /**
  * @param {import('../lib/workers.mjs').WorkerSide} side
  * @param {boolean} isIdempotent
+ * @param {string} json the body of an idempotent request
  */
-async function sendRequests({ send, told }, isIdempotent) {
+async function sendRequests({ send, told }, isIdempotent, json) {
   const { Pool } = await import('undici');
   send('ready');
   const pool = new Pool(String(await told('start')), { connections: CONNECTIONS });
@@ -84,7 +98,7 @@ async function sendRequests({ send, told }, isIdempotent) {
   };
   const postUntil = async (/** @type {string} */ path, /** @type {number} */ until) => {
     for (;;) {
-      const request = { method: 'POST', path: `/${path}/${++id}`, ...(isIdempotent && newPayment()) };
+      const request = { method: 'POST', path: `/${path}/${++id}`, ...(isIdempotent && newPayment(json)) };
       const text = await post(request);
       if (performance.now() >= until) return { request, text };
     }
@@ -99,9 +113,9 @@ async function sendRequests({ send, told }, isIdempotent) {
   }
 }
 
-/** The key is random, because both builds store their responses in the same Redis. */
-function newPayment() {
-  return { headers: { 'content-type': 'application/json', 'idempotency-key': randomUUID() }, body: '{"amount":1}' };
+/** The key is random, because both builds store their responses in the same Redis. @param {string} body */
+function newPayment(body) {
+  return { headers: { 'content-type': 'application/json', 'idempotency-key': randomUUID() }, body };
 }
 
 /**
