@@ -1,4 +1,4 @@
-import { inspect } from 'node:util';
+import { withoutContents } from '../../shared/invalid-option.js';
 import {
   checkSeparators,
   describeInvalidValue,
@@ -63,7 +63,7 @@ export class KeyTemplate {
    */
   static parse(source: string, where: string): KeyTemplate {
     if (typeof source !== 'string') {
-      throw new LockArgumentError(`${where}: a key template must be a string (got ${inspect(source)}).`, where);
+      throw new LockArgumentError(`${where}: a key template must be a string (got ${withoutContents(source)}).`, where);
     }
     const literals = [''];
     const placeholders: Placeholder[] = [];
