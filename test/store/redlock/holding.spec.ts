@@ -80,6 +80,7 @@ describeWithRedisServer('Redlock fencing tokens', () => {
     await using lock = await client.acquire('k');
     expect(() => lock.fencingToken).toThrow(LockArgumentError);
     expect(() => lock.fencingToken).toThrow('fencing: false');
+    expect(JSON.stringify(lock)).toBe('{"key":"k","held":true}');
   });
 
   test('cost no second round with "fencing: false", even if the counters are ahead', async () => {

@@ -5,6 +5,7 @@ import type { HealthIndicatorResult } from '@nestjs/terminus';
 import type { HealthOptions } from '../client/options/health-options.js';
 import { findLockService } from '../nest/service/lock-service-token.js';
 import type { LockHealth, LockProblem } from '../shared/health.js';
+import { hideFields } from '../shared/hidden-field.js';
 import { assertKnownOptions } from '../shared/invalid-option.js';
 import { ResultCache } from './result-cache.js';
 import { sessionOfTerminus10 } from './terminus-10.js';
@@ -48,7 +49,10 @@ export class LockHealthIndicator {
     // With terminus 10 it's unused, and only makes sure that TerminusModule is imported.
     @Inject(terminus.HealthIndicatorService ?? terminus.HealthCheckService)
     private readonly indicators: Pick<terminus.HealthIndicatorService, 'check'>,
-  ) {}
+  ) {
+    // They would lead a logger through the whole application.
+    hideFields(this, 'modules', 'indicators');
+  }
 
   /**
    * Checks the locks. Callers within a second share one result. The status is `degraded` if locks work but something is

@@ -19,6 +19,7 @@ import { AcquireReport, callSafely, type HoldReport, type ReportDeps } from './r
 import { logSlowWait } from './slow-waits.js';
 import type { LockStore } from '../../store/lock-store.js';
 import type { Deadlines } from '../../shared/deadlines.js';
+import { hideContents } from '../../shared/hidden-field.js';
 import type { Warnings } from '../../shared/warnings.js';
 import { TelemetryListeners } from './telemetry-listeners.js';
 import { ThrottledLog } from './throttled-log.js';
@@ -80,6 +81,8 @@ export class Monitor {
     }
     this.listeners = listeners;
     this.deps = { traces: new HolderTraces(store, deadlines), onError };
+    // With telemetry, every handle leads to it.
+    hideContents(this.deps.traces);
     this.slowWaitMs = settings.slowWaitMs;
     this.slowWaits = new ThrottledLog(warnings, 'SLOW_WAIT');
     this.longHolds = new ThrottledLog(warnings, 'LONG_HOLD');
