@@ -19,7 +19,7 @@ import {
 import { createClient, type Client } from 'graphql-ws';
 import { currentLock, Locked, LockedHandler, type RedisLockModuleOptions } from 'nestjs-redis-lock';
 import { WebSocket } from 'ws';
-import { NestFixture } from '../support/nest-fixture.js';
+import { locksOf, NestFixture } from '../support/nest-fixture.js';
 import type { TestServer } from '../support/test-server.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
@@ -78,6 +78,12 @@ class Orders {
   @LockedHandler('order:<args.id:int>', { wait: 0 })
   byText(@Args('id') id: string): string {
     return id;
+  }
+
+  @Mutation(() => String)
+  @Locked('session:7')
+  async refresh(): Promise<string> {
+    return new Promise((resolve) => this.emitter.once('refreshed', resolve));
   }
 
   @UseGuards(Authenticated)
@@ -211,6 +217,25 @@ describeWithRedis('A locked GraphQL resolver', () => {
     expect((await raw.execute(query)).errors).toEqual([
       expect.objectContaining({ message: expect.stringContaining('Lock "order:7" is busy: ') }),
     ]);
+  });
+
+  test("shows the key of a lost lock, unless the manual's formatError masks it", async () => {
+    const lose = async ({ server, execute, orders }: Awaited<ReturnType<typeof start>>) => {
+      const response = execute('mutation { refresh }');
+      await waitFor(() => orders.emitter.listenerCount('refreshed') === 1);
+      await locksOf(server.app).forceRelease('session:7');
+      orders.emitter.emit('refreshed', 'token');
+      return (await response).errors;
+    };
+    expect(await lose(await start())).toMatchObject([{ message: expect.stringContaining('"session:7"') }]);
+
+    const masked = await start({
+      includeStacktraceInErrorResponses: true,
+      formatError: (e) => (e.extensions?.code === 'INTERNAL_SERVER_ERROR' ? { message: 'Failed' } : e),
+    });
+    expect(await lose(masked)).toEqual([{ message: 'Failed' }]);
+    await fixture.lockElsewhere('order:7');
+    expect((await masked.execute('{ lockedAbove(id: 7) }')).errors).toMatchObject([BUSY]);
   });
 
   test('reports a 400 that names the argument if its value is invalid in a key', async () => {
