@@ -13,7 +13,8 @@ const root = join(import.meta.dirname, '../..');
 const broken = 'test/docs/broken.md';
 const guides = ['CHANGELOG.md', 'CONTRIBUTING.md', 'RELEASING.md', 'SECURITY.md'];
 const tools = ['chaos', 'matrix', 'siege', 'simulate'].map((name) => `scripts/${name}/README.md`);
-const pages = [...documentation, ...guides, ...tools];
+const exampleApp = ['apps/flash-sale/UPGRADING.md', 'apps/flash-sale/UPGRADING.zh.md'];
+const pages = [...documentation, ...guides, ...tools, ...exampleApp];
 
 /** What stands below a heading of a page. */
 function section(page: string, title: string): string {
