@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { root } from '../lib/run.mjs';
 
 const FILE = /^<!-- file: \w+\/(\S+) -->\n(?:<!-- [^\n]+ -->\n)*\n```ts\n(.*?)^```$/gms;
+/** An alternative that needs `@nestjs/config`. It's only marked as a file so that it can import from the app. */
+const ALTERNATIVE = 'src/configured.module.ts';
 const DIFF = /^```diff\n \/\/ (src\/\S+)\n(.*?)^```$/gms;
 
 /**
@@ -36,9 +38,9 @@ export function forJest(code) {
  */
 export async function readPageApp(page) {
   const text = await readFile(join(root, page), 'utf8');
-  const files = [...text.matchAll(FILE)].map(
-    ([, path = '', code = '']) => /** @type {[string, string]} */ ([path, code]),
-  );
+  const files = [...text.matchAll(FILE)]
+    .filter(([, path]) => path !== ALTERNATIVE)
+    .map(([, path = '', code = '']) => /** @type {[string, string]} */ ([path, code]));
   const lines = [...text.matchAll(DIFF)].flatMap(([, path = '', diff = '']) => addedLines(path, diff));
   return { files, lines };
 }
