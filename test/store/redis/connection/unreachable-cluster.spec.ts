@@ -20,7 +20,7 @@ describeWithRedisServer('A Cluster that grants no locks', () => {
   test('reports that the server is not a Cluster', async () => {
     const remedy = /this Redis is not a Cluster; connect to it without { cluster: … }/;
     expect(await reasonsOf(fixture, { cluster: [fixture.server.url] }, false)).toEqual(
-      saidForGood(/cluster support disabled/, remedy),
+      permanentError(/cluster support disabled/, remedy),
     );
   });
 
@@ -29,13 +29,13 @@ describeWithRedisServer('A Cluster that grants no locks', () => {
     await makeUser([server], 'locks', documentedPermissions('lock'));
     const connection = { cluster: [`redis://locks:secret@127.0.0.1:${server.port}`] };
     const remedy = /lacks a permission; see the ACL in docs\/redis-setups.md \(NOPERM .*cluster\|slots/;
-    expect(await reasonsOf(fixture, connection, false)).toEqual(saidForGood(/NOPERM/, remedy));
+    expect(await reasonsOf(fixture, connection, false)).toEqual(permanentError(/NOPERM/, remedy));
   });
 
   test('reports that no user may read the slots', async () => {
     const { url } = await newNode('--rename-command', 'CLUSTER', '');
     const remedy = /this Redis does not report the Cluster's slot map/;
-    expect(await reasonsOf(fixture, { cluster: [url] }, false)).toEqual(saidForGood(/unknown command/, remedy));
+    expect(await reasonsOf(fixture, { cluster: [url] }, false)).toEqual(permanentError(/unknown command/, remedy));
   });
 
   test('reports that no server has slots', async () => {
@@ -115,8 +115,8 @@ describeWithRedisServer('A Cluster that grants no locks', () => {
   });
 });
 
-/** What does not pass by itself is in the log with its remedy as well, once. */
-function saidForGood(logged: RegExp, thrown: RegExp): object {
+/** A permanent error is also logged once, with its fix. */
+function permanentError(logged: RegExp, thrown: RegExp): object {
   const remedy: unknown = expect.stringMatching(thrown);
   return { logged: [expect.stringMatching(logged), remedy], thrown: [remedy, remedy] };
 }

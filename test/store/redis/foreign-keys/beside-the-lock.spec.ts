@@ -4,7 +4,7 @@ import { LockFixture } from '../../../support/lock-fixture.js';
 import { untilQueued } from '../../../support/queue.js';
 import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
-import { PLAIN, SHARED, snapshot, THINGS, told, withStore, type Calls } from './things.js';
+import { PLAIN, SHARED, snapshot, FOREIGN_VALUES, describeFailures, withStore, type Calls } from './things.js';
 
 /** What is no counter of fencing tokens, though some of it is a number to Lua. */
 const NO_TOKENS = ['a text', '', 'nan', 'inf', '99999999999999999999'];
@@ -12,54 +12,59 @@ const NO_TOKENS = ['a text', '', 'nan', 'inf', '99999999999999999999'];
 describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
   const fixture = LockFixture.use();
 
-  test.each(THINGS)('%s in place of the queue is reported to every caller', async (what, put) => {
+  test.each(FOREIGN_VALUES)('%s in place of the queue is reported to every caller', async (what, put) => {
     const key = `${fixture.redisKey('k')}:queue`;
     await put(fixture.redis, key);
-    expect(await told(fixture, key, { ...PLAIN, ...SHARED })).toEqual([what]);
+    expect(await describeFailures(fixture, key, { ...PLAIN, ...SHARED })).toEqual([what]);
   });
 
-  test.each(THINGS)("%s in place of a held lock's queue is left alone, and the lock is released", async (_, put) => {
-    const [one, other] = [fixture.client(), fixture.client()];
-    const locks = [
-      await one.acquire('a', { ttl: '1m' }),
-      await one.acquire('b', { ttl: '1m', minHold: '50ms' }),
-      await one.semaphore('c', { permits: 1 }).acquire({ ttl: '1m' }),
-      await one.acquire('d', { ttl: '1m' }),
-      await one.acquire('e', { ttl: '1m', minHold: 1 }),
-    ];
-    // Another ttl: no hand-over within the process, so that the release would queue the next caller.
-    const next = rejection(one.acquire('a', { ttl: '2m', wait: '1m' }));
-    const queues = ['a', 'b', 'c', 'd', 'e'].map((key) => `${fixture.redisKey(key)}:queue`);
-    for (const key of queues) await put(fixture.redis, key);
-    const before = await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)));
-    expect(await rejection(other.tryAcquire('a'))).toBeInstanceOf(LockUnavailableError);
-    for (const lock of locks) expect(['released', 'kept']).toContain(await lock.release());
-    expect(await next).toMatchObject({ message: expect.stringContaining(`stored as "${queues[0]}" in Redis`) });
-    expect(await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)))).toEqual(before);
-    for (const key of ['a', 'c', 'd', 'e']) expect(await other.isLocked(key)).toBe(false);
-    // Who leaves without having had anything takes nothing out of it either.
-    const left = await withStore(fixture, async (store) => store.release({ key: 'd', member: 'm#1', minHoldMs: 0 }));
-    expect(left).toEqual({ status: 'lost' });
-    expect(await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)))).toEqual(before);
-  });
+  test.each(FOREIGN_VALUES)(
+    "%s in place of a held lock's queue is left alone, and the lock is released",
+    async (_, put) => {
+      const [one, other] = [fixture.client(), fixture.client()];
+      const locks = [
+        await one.acquire('a', { ttl: '1m' }),
+        await one.acquire('b', { ttl: '1m', minHold: '50ms' }),
+        await one.semaphore('c', { permits: 1 }).acquire({ ttl: '1m' }),
+        await one.acquire('d', { ttl: '1m' }),
+        await one.acquire('e', { ttl: '1m', minHold: 1 }),
+      ];
+      // Another ttl: no hand-over within the process, so that the release would queue the next caller.
+      const next = rejection(one.acquire('a', { ttl: '2m', wait: '1m' }));
+      const queues = ['a', 'b', 'c', 'd', 'e'].map((key) => `${fixture.redisKey(key)}:queue`);
+      for (const key of queues) await put(fixture.redis, key);
+      const before = await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)));
+      expect(await rejection(other.tryAcquire('a'))).toBeInstanceOf(LockUnavailableError);
+      for (const lock of locks) expect(['released', 'kept']).toContain(await lock.release());
+      expect(await next).toMatchObject({ message: expect.stringContaining(`stored as "${queues[0]}" in Redis`) });
+      expect(await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)))).toEqual(before);
+      for (const key of ['a', 'c', 'd', 'e']) expect(await other.isLocked(key)).toBe(false);
+      // Who leaves without having had anything takes nothing out of it either.
+      const left = await withStore(fixture, async (store) => store.release({ key: 'd', member: 'm#1', minHoldMs: 0 }));
+      expect(left).toEqual({ status: 'lost' });
+      expect(await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)))).toEqual(before);
+    },
+  );
 
-  test.each(THINGS)("%s in place of a semaphore's members is reported to every caller", async (what, put) => {
+  test.each(FOREIGN_VALUES)("%s in place of a semaphore's members is reported to every caller", async (what, put) => {
     const key = `${fixture.redisKey('k')}:members`;
     await put(fixture.redis, key);
-    expect(await told(fixture, key, SHARED)).toEqual([what]);
+    expect(await describeFailures(fixture, key, SHARED)).toEqual([what]);
   });
 
-  test.each(THINGS.slice(2))('%s in place of the fence is reported to every caller', async (what, put) => {
+  test.each(FOREIGN_VALUES.slice(2))('%s in place of the fence is reported to every caller', async (what, put) => {
     const key = `${fixture.prefix}:fence`;
     await put(fixture.redis, key);
-    expect(await told(fixture, key, { ...PLAIN, ...SHARED })).toEqual([what]);
+    expect(await describeFailures(fixture, key, { ...PLAIN, ...SHARED })).toEqual([what]);
   });
 
   test.each(NO_TOKENS)('%j as the fence is reported to every caller, and keeps its expiry', async (text) => {
     const key = `${fixture.prefix}:fence`;
     for (const args of [[], ['EX', '3600']]) {
       await fixture.redis.call('SET', key, text, ...args);
-      expect(await told(fixture, key, { ...PLAIN, ...SHARED })).toEqual(['a string that is not a fencing token']);
+      expect(await describeFailures(fixture, key, { ...PLAIN, ...SHARED })).toEqual([
+        'a string that is not a fencing token',
+      ]);
     }
   });
 
@@ -93,14 +98,14 @@ describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
     await fixture.expectNothingLeft();
   });
 
-  test.each(THINGS.slice(2))(
+  test.each(FOREIGN_VALUES.slice(2))(
     '%s in place of a stored result is reported to the idempotent call, which does not run',
     async (what, put) => {
       const key = `${fixture.redisKey('k')}:answer`;
       await put(fixture.redis, key);
-      expect(await told(fixture, key, { idempotent: async (client) => client.idempotent('k', () => 'ran') })).toEqual([
-        what,
-      ]);
+      expect(
+        await describeFailures(fixture, key, { idempotent: async (client) => client.idempotent('k', () => 'ran') }),
+      ).toEqual([what]);
     },
   );
 
@@ -124,11 +129,11 @@ describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
     },
   );
 
-  test.each(THINGS)('%s in place of the highest token of fence() is reported', async (what, put) => {
+  test.each(FOREIGN_VALUES)('%s in place of the highest token of fence() is reported', async (what, put) => {
     const key = `${fixture.redisKey('k')}:highest`;
     await put(fixture.redis, key);
     const says = what.startsWith('a string') ? 'a string that is not a fencing token' : what;
-    expect(await told(fixture, key, { fence: async (client) => client.fence('k', 5) })).toEqual([says]);
+    expect(await describeFailures(fixture, key, { fence: async (client) => client.fence('k', 5) })).toEqual([says]);
   });
 
   test.each([...NO_TOKENS, '0', '-5', '1.5', ' 7 '])(
@@ -137,7 +142,7 @@ describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
       const key = `${fixture.redisKey('k')}:highest`;
       await fixture.redis.set(key, text, 'EX', 3_600);
       const fence: Calls = { fence: async (client) => client.fence('k', 5) };
-      expect(await told(fixture, key, fence)).toEqual(['a string that is not a fencing token']);
+      expect(await describeFailures(fixture, key, fence)).toEqual(['a string that is not a fencing token']);
       await fixture.redis.set(fenceKey('value'), text);
       expect(await rejection(fencedSet(fixture.redis, 'value', 'after', 5))).toHaveProperty('code', 'LOCK_UNAVAILABLE');
     },
@@ -150,22 +155,25 @@ describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
     expect(await fixture.redis.get(key)).toBe('7');
     await fixture.redis.set(key, '5');
     const fence: Calls = { fence: async (client) => client.fence('k', 7) };
-    expect(await told(fixture, key, fence)).toEqual(['a string without an expiry']);
+    expect(await describeFailures(fixture, key, fence)).toEqual(['a string without an expiry']);
   });
 
-  test.each(THINGS)('%s in place of the token of fencedSet and fencedDel prevents the write', async (_, put) => {
-    const { redis } = fixture;
-    await redis.set('value', 'before');
-    const key = fenceKey('value');
-    await put(redis, key);
-    const before = await snapshot(redis, key);
-    const writes = [async () => fencedSet(redis, 'value', 'after', 5), async () => fencedDel(redis, 'value', 5)];
-    for (const write of writes) {
-      expect(await rejection(write())).toMatchObject({
-        code: 'LOCK_UNAVAILABLE',
-        message: expect.stringContaining(`"${key}" in Redis does not contain a fencing token`),
-      });
-    }
-    expect([await redis.get('value'), await snapshot(redis, key)]).toEqual(['before', before]);
-  });
+  test.each(FOREIGN_VALUES)(
+    '%s in place of the token of fencedSet and fencedDel prevents the write',
+    async (_, put) => {
+      const { redis } = fixture;
+      await redis.set('value', 'before');
+      const key = fenceKey('value');
+      await put(redis, key);
+      const before = await snapshot(redis, key);
+      const writes = [async () => fencedSet(redis, 'value', 'after', 5), async () => fencedDel(redis, 'value', 5)];
+      for (const write of writes) {
+        expect(await rejection(write())).toMatchObject({
+          code: 'LOCK_UNAVAILABLE',
+          message: expect.stringContaining(`"${key}" in Redis does not contain a fencing token`),
+        });
+      }
+      expect([await redis.get('value'), await snapshot(redis, key)]).toEqual(['before', before]);
+    },
+  );
 });

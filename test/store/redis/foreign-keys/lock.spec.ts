@@ -6,7 +6,7 @@ import { recordEvents, rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
-import { told, PLAIN, SHARED, snapshot, THINGS, type Calls } from './things.js';
+import { describeFailures, PLAIN, SHARED, snapshot, FOREIGN_VALUES, type Calls } from './things.js';
 
 const LOOKING: Calls = {
   isLocked: async (client) => client.isLocked('k'),
@@ -16,10 +16,10 @@ const LOOKING: Calls = {
 describeWithRedisServer("Foreign data in a lock's key", () => {
   const fixture = LockFixture.use();
 
-  test.each(THINGS)('%s is reported to every caller immediately, and left alone', async (what, put) => {
+  test.each(FOREIGN_VALUES)('%s is reported to every caller immediately, and left alone', async (what, put) => {
     const key = fixture.redisKey('k');
     await put(fixture.redis, key);
-    expect(await told(fixture, key, { ...PLAIN, ...SHARED, ...LOOKING })).toEqual([what]);
+    expect(await describeFailures(fixture, key, { ...PLAIN, ...SHARED, ...LOOKING })).toEqual([what]);
   });
 
   test.each<[string, Record<string, string | number>]>([
@@ -33,7 +33,7 @@ describeWithRedisServer("Foreign data in a lock's key", () => {
     const key = fixture.redisKey('k');
     await fixture.redis.multi().hset(key, fields).expire(key, 3_600).exec();
     const calls = { ...PLAIN, ...SHARED, ...LOOKING };
-    expect(await told(fixture, key, calls)).toEqual([`a hash that contains "${field}"`]);
+    expect(await describeFailures(fixture, key, calls)).toEqual([`a hash that contains "${field}"`]);
   });
 
   test.each(['GET/200', 'user#17/3', 'user/17*2'])(
@@ -46,7 +46,7 @@ describeWithRedisServer("Foreign data in a lock's key", () => {
         .expire(key, 3_600)
         .exec();
       const calls = { ...PLAIN, ...SHARED, ...LOOKING };
-      expect(await told(fixture, key, calls)).toEqual([`a sorted set that contains "${name}"`]);
+      expect(await describeFailures(fixture, key, calls)).toEqual([`a sorted set that contains "${name}"`]);
     },
   );
 
@@ -65,7 +65,7 @@ describeWithRedisServer("Foreign data in a lock's key", () => {
     const client = fixture.client({ connection: server.url.replace('//', '//limited:secret@') });
     const key = fixture.redisKey('k');
     await fixture.redis.set(key, 'a text');
-    expect(await told(fixture, key, { ...PLAIN, ...SHARED, ...LOOKING }, client)).toEqual([
+    expect(await describeFailures(fixture, key, { ...PLAIN, ...SHARED, ...LOOKING }, client)).toEqual([
       'a string without an expiry',
     ]);
     expect(await refusals([server])).toEqual([]);
@@ -78,7 +78,9 @@ describeWithRedisServer("Foreign data in a lock's key", () => {
     await fixture.redis.persist(key);
     const [field] = await fixture.holds('k');
     const says = `a hash without an expiry that contains ${JSON.stringify(field?.slice(0, 60))}`;
-    expect(await told(fixture, key, { ...PLAIN, isLocked: LOOKING['isLocked'] as never }, other)).toEqual([says]);
+    expect(await describeFailures(fixture, key, { ...PLAIN, isLocked: LOOKING['isLocked'] as never }, other)).toEqual([
+      says,
+    ]);
     await lock.extend();
     expect(await fixture.lease('k')).toBeGreaterThan(0);
     expect(await other.tryAcquire('k')).toBeNull();
@@ -95,7 +97,7 @@ describeWithRedisServer("Foreign data in a lock's key", () => {
     expect(await waiting).toMatchObject({ code: 'LOCK_UNAVAILABLE', message: expect.stringContaining('a string') });
   });
 
-  test.each(THINGS)(
+  test.each(FOREIGN_VALUES)(
     '%s in place of a held lock makes the next renewal or the release report a loss',
     async (_, put) => {
       const client = fixture.client();
@@ -123,7 +125,7 @@ describeWithRedisServer("Foreign data in a lock's key", () => {
     for (const each of [key, fixture.redisKey('l')]) await fixture.redis.hset(each, '@until', 'a text');
     expect(await rejection(locks[0].extend())).toMatchObject({ code: 'LOCK_LOST', reason: 'taken' });
     expect(await locks[1].release()).toBe('lost');
-    expect(await told(fixture, key, { ...PLAIN, ...SHARED, ...LOOKING }, other)).toEqual([
+    expect(await describeFailures(fixture, key, { ...PLAIN, ...SHARED, ...LOOKING }, other)).toEqual([
       'a hash that contains "@until"',
     ]);
   });

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
-import { SHARED, told, withStore } from './things.js';
+import { SHARED, describeFailures, withStore } from './things.js';
 
 describeWithRedisServer('Foreign data beside a semaphore in use', () => {
   const fixture = LockFixture.use();
@@ -13,7 +13,7 @@ describeWithRedisServer('Foreign data beside a semaphore in use', () => {
     const taken = [await permits.acquire({ ttl: '1m' }), await permits.acquire({ ttl: '1m' })];
     const fence = `${fixture.prefix}:fence`;
     await fixture.redis.set(fence, 'a text');
-    expect(await told(fixture, fence, SHARED)).toEqual(NO_TOKEN);
+    expect(await describeFailures(fixture, fence, SHARED)).toEqual(NO_TOKEN);
     await fixture.redis.del(fence);
     expect(await fixture.client().semaphore('k', { permits: 2 }).tryAcquire()).toBeNull();
     for (const permit of taken) expect(await permit.release()).toBe('released');
@@ -28,7 +28,7 @@ describeWithRedisServer('Foreign data beside a semaphore in use', () => {
     await waitFor(async () => (await permits.inspect()).holders.length === 1);
     const fence = `${fixture.prefix}:fence`;
     await fixture.redis.set(fence, 'a text');
-    expect(await told(fixture, fence, { semaphore: SHARED['semaphore'] as never })).toEqual(NO_TOKEN);
+    expect(await describeFailures(fixture, fence, { semaphore: SHARED['semaphore'] as never })).toEqual(NO_TOKEN);
     await fixture.redis.del(fence);
     const again = await fixture.client().semaphore('k', { permits: 2 }).acquire({ wait: 0 });
     for (const permit of [again, held]) expect(await permit.release()).toBe('released');
@@ -41,7 +41,9 @@ describeWithRedisServer('Foreign data beside a semaphore in use', () => {
     const key = fixture.redisKey('k');
     await fixture.redis.del(key);
     await fixture.redis.zadd(key, Date.now() * 2, 'Grace');
-    expect(await told(fixture, key, SHARED)).toEqual(['a sorted set without an expiry that contains "Grace"']);
+    expect(await describeFailures(fixture, key, SHARED)).toEqual([
+      'a sorted set without an expiry that contains "Grace"',
+    ]);
     expect(await held.release()).toBe('lost');
     expect(await fixture.redis.pttl(key)).toBe(-1);
   });

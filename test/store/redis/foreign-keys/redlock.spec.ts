@@ -4,7 +4,7 @@ import type { Redis } from 'ioredis';
 import { RedlockServers } from '../../redlock/servers.js';
 import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
-import { describedBy, snapshot, THINGS } from './things.js';
+import { describedBy, snapshot, FOREIGN_VALUES } from './things.js';
 
 describeWithRedisServer("Foreign data in Redlock's keys", () => {
   const servers = RedlockServers.use(3);
@@ -13,7 +13,7 @@ describeWithRedisServer("Foreign data in Redlock's keys", () => {
    * Returns the distinct descriptions that errors give of foreign data on a majority of the servers; on a minority the
    * lock works. A failed release or a change to the data adds an entry.
    */
-  async function told(put: (redis: Redis) => Promise<unknown>, key: string): Promise<string[]> {
+  async function describeFailures(put: (redis: Redis) => Promise<unknown>, key: string): Promise<string[]> {
     const client = await servers.connectedClient({ nodeTimeout: '5s' });
     const [first, second] = servers.redis as [Redis, Redis];
     const found = new Set<string>();
@@ -34,21 +34,21 @@ describeWithRedisServer("Foreign data in Redlock's keys", () => {
     return [...found];
   }
 
-  test.each(THINGS)('%s in place of a lock is reported', async (what, put) => {
+  test.each(FOREIGN_VALUES)('%s in place of a lock is reported', async (what, put) => {
     const key = servers.redisKey('k');
-    expect(await told(async (redis) => put(redis, key), key)).toEqual([what]);
+    expect(await describeFailures(async (redis) => put(redis, key), key)).toEqual([what]);
   });
 
-  test.each(THINGS.slice(2))('%s in place of the fence is reported', async (what, put) => {
-    expect(await told(async (redis) => put(redis, servers.fence), servers.fence)).toEqual([what]);
+  test.each(FOREIGN_VALUES.slice(2))('%s in place of the fence is reported', async (what, put) => {
+    expect(await describeFailures(async (redis) => put(redis, servers.fence), servers.fence)).toEqual([what]);
   });
 
   test.each(['a text', 'nan', '99999999999999999999'])('%j as the fence is reported', async (text) => {
     const put = async (redis: Redis): Promise<unknown> => redis.set(servers.fence, text, 'EX', 3_600);
-    expect(await told(put, servers.fence)).toEqual(['a string that is not a fencing token']);
+    expect(await describeFailures(put, servers.fence)).toEqual(['a string that is not a fencing token']);
   });
 
-  test.each(THINGS)(
+  test.each(FOREIGN_VALUES)(
     '%s in place of the queue is reported to the waiter, and the holder still releases',
     async (what, put) => {
       const [holder, other] = [await servers.connectedClient(), await servers.connectedClient({ nodeTimeout: '5s' })];

@@ -7,7 +7,10 @@ import { rejection, timed } from '../../../support/outcomes.js';
 import { waitFor } from '../../../support/wait-for.js';
 
 /** What another application may store where this library expects a key of its own, by how an error describes it. */
-export const THINGS: readonly (readonly [what: string, put: (redis: Redis, key: string) => Promise<unknown>])[] = [
+export const FOREIGN_VALUES: readonly (readonly [
+  what: string,
+  put: (redis: Redis, key: string) => Promise<unknown>,
+])[] = [
   ['a string without an expiry', async (redis, key) => redis.set(key, 'a text')],
   ['a string', async (redis, key) => redis.set(key, 'a text', 'EX', 3_600)],
   ['a list, a set or a stream without an expiry', async (redis, key) => redis.rpush(key, 'one', 'two')],
@@ -65,7 +68,7 @@ export async function snapshot(redis: Redis, key: string): Promise<object> {
   return { content, ends: left > 3_000_000 ? 'in an hour' : left };
 }
 
-/** What an error says that something else is stored under a key; else the error. */
+/** Extracts the description of the foreign data, or returns the whole error. */
 export function describedBy(error: unknown, key: string): string {
   const text = String(error);
   const isTold = error instanceof LockUnavailableError && !error.retryable;
@@ -78,7 +81,7 @@ export function describedBy(error: unknown, key: string): string {
  * Returns the distinct descriptions that the calls' errors give of the data under a key. Anything unexpected adds an
  * entry: another outcome, a wait, a change to the key, or a leftover key.
  */
-export async function told(
+export async function describeFailures(
   fixture: LockFixture,
   key: string,
   calls: Calls,

@@ -6,8 +6,8 @@ import { setTimeoutAfterIo } from '../../../shared/timeout.js';
 const MIN_LIMIT = 16;
 
 /**
- * Up to this many calls in flight, a delay below two periods is taken for distance, which no limit would shorten. As
- * `MIN_LIMIT`, this number would keep a slow server overloaded for good.
+ * Up to this many calls in flight, a delay below two periods counts as network latency, not overload. Raising
+ * `MIN_LIMIT` this high instead would keep a slow server overloaded for good.
  */
 const DISTANT_CALLS = 256;
 
