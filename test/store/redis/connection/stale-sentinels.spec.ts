@@ -43,7 +43,7 @@ describeWithRedisServer('A connection through two Sentinels that name different 
   }
 
   test.each(['connected', 'waiting to reconnect'])('asks the one that announces a failover while %s', async (state) => {
-    const { first, second, open } = await start({ haveSameMaster: true });
+    const { second, open } = await start({ haveSameMaster: true });
     const { redis, nextPort } = open();
     expect(await nextPort()).toBe(second.master.port);
     await waitFor(async () => (await second.listeners())[0]);

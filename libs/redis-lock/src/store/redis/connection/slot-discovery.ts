@@ -1,13 +1,11 @@
 import type { Cluster, Redis } from 'ioredis';
 import { runInBackground } from '../../../shared/async-context.js';
 import { time } from '../../../shared/time.js';
-import type { Login } from '../ioredis/login.js';
+import type { ServerLinkOptions } from '../server/server-link.js';
 import { closeCluster, openCluster, type RedisClusterSource } from '../ioredis/open-connection.js';
 
-interface SlotDiscoveryOptions {
+interface SlotDiscoveryOptions extends Pick<ServerLinkOptions, 'commandTimeoutMs' | 'login'> {
   readonly source: RedisClusterSource;
-  readonly commandTimeoutMs: number;
-  readonly login?: Login;
   readonly isMasterDown: () => boolean;
   readonly onSlots: () => void;
   /** No node has returned the slots. ioredis gives a reason only if the last one replied or timed out. */

@@ -25,7 +25,7 @@ export function openSentinel(address: Address, options: SentinelOptions, overrid
     disableClientInfo: true,
     protocol: 2,
     ...overrides,
-  } as RedisOptions);
+  });
   ignoreLateErrors(client);
   return client.on('error', hidePassword);
 }

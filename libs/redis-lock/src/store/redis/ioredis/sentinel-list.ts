@@ -38,8 +38,7 @@ export class SentinelList {
 
   /** If the connection breaks before the master has reported its role, that master gets one more try. */
   onMasterReached(): void {
-    this.trustsFirst = !this.isSecondTry;
-    this.isSecondTry = !this.isSecondTry;
+    this.trustsFirst = this.isSecondTry = !this.isSecondTry;
   }
 
   onRoleChecked(isMaster: boolean): void {
