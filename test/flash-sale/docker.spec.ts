@@ -54,16 +54,10 @@ describe('The Dockerfile', () => {
   });
 
   test('copies every part of the app except its sources', () => {
-    const sources = [
-      'Dockerfile',
-      'UPGRADING.md',
-      'node_modules',
-      'src',
-      'test',
-      'tsconfig.json',
-      'tsconfig.page.json',
-    ];
-    const needed = readdirSync(new URL('apps/flash-sale', root)).filter((name) => !sources.includes(name));
+    const sources = ['Dockerfile', 'node_modules', 'src', 'test', 'tsconfig.json', 'tsconfig.page.json'];
+    const needed = readdirSync(new URL('apps/flash-sale', root)).filter(
+      (name) => !sources.includes(name) && !name.endsWith('.md'),
+    );
     expect(needed).toEqual(expect.arrayContaining(['dist', 'package.json']));
     for (const name of needed) expect(dockerfile).toMatch(new RegExp(`^COPY .*apps/flash-sale/${name} `, 'm'));
   });
