@@ -18,7 +18,7 @@ export class CheckoutCopy {
     const copy = new CheckoutCopy();
     // Hard links can't cross file systems.
     const flags = linked && statSync(root).dev === statSync(copy.folder).dev ? '-al' : '-a';
-    await copy.#add('.', flags, ['node_modules']);
+    await copy.#add('.', flags, ['node_modules', '.setup.pid']);
     await copy.#add('node_modules', flags, ['.cache']);
     await copy.#add(`${CACHE}/redis-lock`, '-a', []);
     // Servers and earlier releases are large, and don't depend on the installed packages.
