@@ -11,4 +11,5 @@ export const RELEASES: readonly string[] = [
   '7975712523050a376fc18fd3189b5cd28af60b6f',
   '6df39a9a7e4535158b4a3595be4bf840d086cc68',
   'fcdc45bcc5f4d2d331f8783cd903acc855335d41',
+  'f2109c254f71bd8a1541115297ca5864e78b70d8',
 ];
