@@ -27,8 +27,8 @@ const common = {
     '^nestjs-redis-lock/(\\w+)$': here('libs/redis-lock/src/$1/index.ts'),
     // A spec that needs both versions imports `ioredis5` and `ioredis6`. See scripts/lib/switch-ioredis.mjs.
     '^ioredis6$': ['node_modules/ioredis6', 'node_modules/ioredis'].map(here),
-    // @fastify/middie requires version 9, an ES module, which Jest can't do before Node 24.9. This is version 8.
-    '^path-to-regexp$': here('node_modules/path-to-regexp'),
+    // Fastify's packages require these as ES modules, which Jest can't do before Node 24.9. Express has older versions.
+    '^(path-to-regexp|content-disposition|cookie)$': `${here('node_modules')}/$1`,
   },
   transform: {
     '^.+\\.ts$': [

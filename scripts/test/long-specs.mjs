@@ -41,7 +41,7 @@ const LONG = [
   // An app for each of many combinations, or with another library
   'nest/entry-points/(bullmq-recipe|grpc|transactional)',
   'nest/guest',
-  'nest/handlers/other-interceptors',
+  'nest/handlers/(other-interceptors|request-endings)',
   'nest/http/interceptors',
   'nest/idempotent/responses',
   'nest/locked/default-values',

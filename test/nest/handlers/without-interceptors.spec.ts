@@ -1,11 +1,12 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { Controller, Get, Injectable } from '@nestjs/common';
 import { Processor } from '@nestjs/bullmq';
+import { ExternalContextCreator } from '@nestjs/core';
 import { CommandHandler, EventsHandler, QueryHandler } from '@nestjs/cqrs';
 import { OnEvent } from '@nestjs/event-emitter';
 import { EventPattern, MessagePattern } from '@nestjs/microservices';
 import { Cron, Interval, Timeout } from '@nestjs/schedule';
-import { IdempotentHandler, Locked, LockedHandler } from 'nestjs-redis-lock';
+import { IdempotentHandler, Locked, LockedHandler, LockService } from 'nestjs-redis-lock';
 import { NestFixture } from '../support/nest-fixture.js';
 import { describeWithRedis } from '../../support/redis.js';
 
@@ -78,7 +79,8 @@ describeWithRedis('@LockedHandler where Nest runs no interceptors', () => {
   const fixture = NestFixture.use();
 
   test('causes a startup warning that names the method, its caller and the decorator to use', async () => {
-    await fixture.module({ providers: [Jobs, JobProcessor, Command, Query, Event] });
+    const app = await fixture.module({ providers: [Jobs, JobProcessor, Command, Query, Event] });
+    await app.get(Jobs).listen();
     const does = 'does nothing:';
     const how = 'calls it without interceptors. Use @Locked.';
     expect(fixture.logs.of('warn').filter((line) => line.includes('interceptors'))).toEqual([
@@ -93,8 +95,78 @@ describeWithRedis('@LockedHandler where Nest runs no interceptors', () => {
     ]);
   });
 
-  test('causes no warning on handlers that do have interceptors', async () => {
-    await fixture.module({ controllers: [Called] });
+  test('causes no warning on handlers that do have interceptors, even if they are called directly', async () => {
+    const called = (await fixture.module({ controllers: [Called] })).get(Called);
+    called.get();
+    called.message();
     expect(fixture.logs.of('warn').filter((line) => line.includes('interceptors'))).toEqual([]);
+  });
+
+  describe('in a package that the module does not know', () => {
+    async function start() {
+      class Base {
+        @LockedHandler('job')
+        async handle() {
+          return fixture.isLocked('job');
+        }
+
+        @LockedHandler('job')
+        async outer() {
+          return this.handle();
+        }
+
+        @IdempotentHandler('job')
+        async pay() {
+          return 'paid';
+        }
+      }
+      class Child extends Base {
+        @Locked('job')
+        override async handle() {
+          return super.handle();
+        }
+      }
+      const app = await fixture.module({ providers: [Base, Child], lock: { warnings: 'throw' } });
+      const intercepted = async (instance: Base, name: keyof Base) =>
+        app
+          .get(ExternalContextCreator)
+          .create(instance, instance[name], name, undefined, undefined, undefined, undefined, undefined, 'queue')();
+      return { base: app.get(Base), child: app.get(Child), intercepted };
+    }
+
+    test('is logged at the first call, which still runs', async () => {
+      const { base } = await start();
+      for (let call = 0; call < 2; call++) expect([await base.handle(), await base.pay()]).toEqual([false, 'paid']);
+      expect(fixture.logs.of('warn')).toEqual([
+        expect.stringMatching(/^\[HANDLER_NOT_INTERCEPTED\] @LockedHandler on Base.handle did nothing.* @Locked on/),
+        expect.stringMatching(
+          /^\[HANDLER_NOT_INTERCEPTED\] @IdempotentHandler on Base.pay did nothing.* @Idempotent on/,
+        ),
+      ]);
+    });
+
+    test('is not logged once the interceptor has run', async () => {
+      const { base, intercepted } = await start();
+      expect(await intercepted(base, 'handle')).toBe(true);
+      await expect(intercepted(base, 'pay')).rejects.toThrow('it needs HTTP');
+      await Promise.all([base.handle(), base.pay()]);
+      expect(fixture.logs.of('warn')).toEqual([]);
+    });
+
+    test('is not logged for a call through super, or from another handler', async () => {
+      const { base, child, intercepted } = await start();
+      expect([await child.handle(), await intercepted(base, 'outer'), fixture.logs.of('warn')]).toEqual([
+        true,
+        true,
+        [],
+      ]);
+    });
+
+    test('leaves a mocked service alone', async () => {
+      const app = await fixture.compile({
+        providers: [JobProcessor, { provide: LockService, useValue: { warnings: {} } }],
+      });
+      await expect(app.get(JobProcessor).other()).resolves.toBeUndefined();
+    });
   });
 });

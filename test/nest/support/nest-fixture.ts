@@ -27,6 +27,8 @@ export interface ModuleSetup extends ModuleMetadata {
 
 export interface ServerSetup extends ModuleSetup {
   platform?: Platform;
+  /** Only on Fastify. */
+  http2?: boolean;
   /** What `main.ts` would do between creating the application and `listen`. */
   configure?: (app: INestApplication) => void;
   /** @default any free port */
@@ -81,11 +83,12 @@ export class NestFixture extends ClientFixture {
 
   /** Starts an HTTP application. */
   async server(given: ServerSetup): Promise<TestServer> {
-    const { lock, imports = [], platform = 'express', configure, port = 0, ...parts } = given;
+    const { lock, imports = [], platform = 'express', http2, configure, port = 0, ...parts } = given;
     const module = await Test.createTestingModule({ ...parts, imports: [this.lockModule(lock), ...imports] })
       .setLogger(this.logs)
       .compile();
-    const app = platform === 'fastify' ? module.createNestApplication(await fastify()) : module.createNestApplication();
+    const app =
+      platform === 'fastify' ? module.createNestApplication(await fastify(http2)) : module.createNestApplication();
     this.closeLater(() => app.close());
     configure?.(app);
     await app.listen(port, '127.0.0.1');
@@ -176,7 +179,8 @@ export async function shuttingDown(locks: LockService): Promise<void> {
 }
 
 /** Loaded lazily, because few specs need Fastify and it's slow to load. */
-async function fastify(): Promise<AbstractHttpAdapter> {
+async function fastify(http2?: boolean): Promise<AbstractHttpAdapter> {
   const { FastifyAdapter } = await import('@nestjs/platform-fastify');
-  return new FastifyAdapter({ forceCloseConnections: true });
+  const options = { forceCloseConnections: true };
+  return http2 ? new FastifyAdapter({ ...options, http2 }) : new FastifyAdapter(options);
 }
