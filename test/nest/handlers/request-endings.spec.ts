@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import { Readable } from 'node:stream';
+import { Readable, type Writable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import { applyDecorators, Controller, Get, GoneException, Res, StreamableFile, UseGuards } from '@nestjs/common';
@@ -26,12 +26,16 @@ const DECORATORS = {
   none: applyDecorators(),
   '@Locked': Locked(KEY) as MethodDecorator,
   '@LockedHandler': LockedHandler(KEY, { wait: '1m' }),
+  '@LockedHandler with wait: 0': LockedHandler(KEY, { wait: 0 }),
   '@LockedHandler over a wrapper': applyDecorators(Wrapped, LockedHandler(KEY)),
   '@IdempotentHandler': IdempotentHandler('report', { wait: '1m' }),
 };
 
 type Stage = 'guard' | 'handler' | 'body';
-type Act = (response: { send(body: string): unknown }, inBody: () => Promise<void>) => unknown;
+type Act = (
+  response: Writable & { send(body: string): unknown; raw?: Writable },
+  inBody: () => Promise<void>,
+) => unknown;
 
 async function* chunks(inBody: () => Promise<void>) {
   yield 're';
@@ -39,7 +43,7 @@ async function* chunks(inBody: () => Promise<void>) {
   yield 'port';
 }
 
-const ACTS = {
+const COMPLETE_ACTS = {
   'returns a value': () => 'report',
   throws: () => Promise.reject(new GoneException({})),
   'returns a file': (_, inBody) => new StreamableFile(Readable.from(chunks(inBody)), { type: 'text/plain', length: 6 }),
@@ -51,10 +55,18 @@ const ACTS = {
   'sends later with @Res()': (response, inBody) => void inBody().then(() => void response.send('report')),
 } satisfies Record<string, Act>;
 
+const ACTS = {
+  ...COMPLETE_ACTS,
+  'writes more to @Res() than is read': async (response, inBody) => {
+    (response.raw ?? response).write(Buffer.alloc(1_000_000));
+    await inBody();
+  },
+} satisfies Record<string, Act>;
+
 type Cell = [keyof typeof DECORATORS, keyof typeof ACTS];
 
 const CELLS = ['@Locked', '@LockedHandler', '@IdempotentHandler']
-  .flatMap((decorator) => Object.keys(ACTS).map((act) => [decorator, act] as Cell))
+  .flatMap((decorator) => Object.keys(COMPLETE_ACTS).map((act) => [decorator, act] as Cell))
   .filter(([decorator, act]) => !(decorator === '@IdempotentHandler' && act.includes('@Res')))
   .concat([['@LockedHandler over a wrapper', 'sends later with @Res()']]);
 
@@ -131,6 +143,11 @@ describeWithRedis('The end of a request', () => {
       expect(await repeat()).toBe(expected);
       await freed();
     });
+
+    test('lets the next request in at once, even with wait: 0', async () => {
+      const { answer, repeat } = await play(serving, ['@LockedHandler with wait: 0', 'sends later with @Res()']);
+      expect([await answer(), await repeat(), await repeat()]).toEqual(Array(3).fill('200 report'));
+    });
   });
 
   describe.each(Object.keys(CONNECTED))('on %s, if the client leaves', (serving) => {
@@ -141,6 +158,7 @@ describeWithRedis('The end of a request', () => {
       ['handler', '@IdempotentHandler', 'returns a file'],
       ['body', '@LockedHandler', 'sends later with @Res()'],
       ['body', '@LockedHandler', 'returns a file'],
+      ['body', '@LockedHandler', 'writes more to @Res() than is read'],
       ['body', '@IdempotentHandler', 'returns a file'],
     ])('during the %s, frees the key of %s, which %s', async (stage, decorator, act) => {
       const control = await play(serving, ['none', act], stage);
