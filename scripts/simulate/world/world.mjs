@@ -2,6 +2,7 @@ import { randomOf } from '../../lib/campaign/plan.mjs';
 import { SimulatedRedis } from '../redis/connection.mjs';
 import { RedisServer } from '../redis/server.mjs';
 import { Caller } from '../callers.mjs';
+import { FreeKeyRule } from '../free-key-rule.mjs';
 import { describe, Ledger, Violation } from '../ledger.mjs';
 import { Payments } from '../payments.mjs';
 import { RecoveryRules } from '../recovery-rules.mjs';
@@ -50,6 +51,7 @@ export class World {
   /** When the latest fault began, in ms of true time. */
   faultAt = 0;
   recovery = new RecoveryRules(this);
+  freeKeys = new FreeKeyRule(this);
   isFailingOver = false;
   /** No caller is interrupted before this, in ms of true time. */
   interruptedUntil = 0;
@@ -108,6 +110,7 @@ export class World {
     this.on(machine, () => {
       const node = { name, machine, client: this.connect(name), busy: new Set() };
       this.nodes.push(node);
+      this.freeKeys.watch(node.client);
       this.begin(node);
     });
   }
