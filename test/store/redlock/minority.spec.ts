@@ -129,3 +129,17 @@ describe('With one server down, an interval that finds another server taken', ()
     expect(await client.guard('poll', () => 'ran', { every: '1m' })()).toBe(result);
   });
 });
+
+test('A read-only server is logged, although resent releases keep dropping its connection', async () => {
+  const client = await connectedClient();
+  const locks = await Promise.all(Array.from({ length: 100 }, async (_, at) => client.acquire(`order:${at}`)));
+  // The first refusal then comes well before the reply to a probe.
+  server(0).argumentMs = 0.02;
+  server(0).refusal = 'READONLY';
+  await Promise.all(locks.map(async (lock) => lock.release()));
+  await fixture.sleep(4_000);
+  expect(fixture.warnings).toEqual([expect.stringMatching(/^\[REDIS_REFUSING\] Node 1 of 3: .*READONLY/)]);
+  server(0).refusal = undefined;
+  await fixture.sleep(2_000);
+  expect(fixture.warnings.slice(1)).toEqual([expect.stringMatching(/^\[REDIS_RECOVERED\] Node 1 of 3/)]);
+});

@@ -9,7 +9,7 @@ import { ServerLink, type ServerLinkOptions } from '../server/server-link.js';
 import { parseReplicas, type ReplicaCount } from '../server/server-info.js';
 import { NO_INFO, NO_WAIT } from '../server/server-warnings.js';
 import { explainRedisError, isCrossSlot, isRefusal, toUnavailable } from '../errors/redis-errors.js';
-import { openRedis } from '../ioredis/open-connection.js';
+import { openRedis, READ_ONLY } from '../ioredis/open-connection.js';
 import { runIdOf } from '../ioredis/ready-check.js';
 import { overloadedError } from '../../store-errors.js';
 import { RefusalWatch, type Probe, type Refusal } from '../server/refusal-watch.js';
@@ -56,6 +56,8 @@ export class RedisConnection {
   private readonly watches: RefusalWatch<Refusal>[] = [];
   /** The connections from {@link openInbox} that have a socket. */
   private readonly inboxes = new Set<Redis>();
+  /** A READONLY since the last probe. It drops the connection, so resent commands can keep every probe from a reply. */
+  private readOnlyError: LockUnavailableError | undefined;
   /** Follows the refusals of scripts. */
   readonly refusals: RefusalWatch<LockUnavailableError>;
   /** The connections on which this server's locks wait for its replicas. */
@@ -68,7 +70,13 @@ export class RedisConnection {
     const { commandTimeoutMs, replyTimeoutMs = commandTimeoutMs, batching } = options;
     this.backlog = new Backlog(replyTimeoutMs, options.replyTimeoutMs === undefined);
     this.redis.on('close', () => this.backlog.reset());
-    this.refusals = this.watch(async () => judgePing(await this.ping(commandTimeoutMs), this.failure));
+    this.refusals = this.watch(async () => {
+      const result = judgePing(await this.ping(commandTimeoutMs), this.failure);
+      const { readOnlyError } = this;
+      this.readOnlyError = undefined;
+      return result === 'unknown' ? (readOnlyError ?? result) : result;
+    });
+    this.redis.on(READ_ONLY, (error: Error) => (this.readOnlyError = toUnavailable('ping', error)));
     const { link, backlog, recover } = this;
     this.sender = new BatchingSender({ link, backlog, commandTimeoutMs, batching, recover });
     const { onBroken: _, ...pooled } = { ...options, warnings: MUTE, dedupedWarnings: MUTE, pingKeys: undefined };

@@ -108,7 +108,7 @@ export function openRedis(
       // Reconnect once per socket, however many commands it refuses: ioredis adds a listener every time.
       if (!unwrapScriptError(error.message).startsWith('READONLY') || droppedSocket === redis.stream) return false;
       droppedSocket = redis.stream;
-      redis.emit(READ_ONLY);
+      redis.emit(READ_ONLY, error);
       return true;
     },
     retryStrategy: reconnects ? retryDelay : () => null,
