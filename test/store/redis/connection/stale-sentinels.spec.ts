@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { expect, jest, test } from '@jest/globals';
 import type { Redis, RedisOptions } from 'ioredis';
 import { openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
@@ -85,6 +86,24 @@ describeWithRedisServer('A connection through two Sentinels that name different 
     const port = nextPort();
     await second.group.failOver();
     expect(await port).toBe(first.master.port);
+  });
+
+  test("stays with its master if another deployment's Sentinel gets a discovered address", async () => {
+    const group = await startSentinelGroup({ replicas: 0, sentinels: 2, downAfterMs: 600_000 });
+    fixture.closeLater(group.stop);
+    const [discovered, theirs] = [group.sentinels[1]!, await fixture.ownRedis()];
+    const sentinels = group.connection.sentinels.slice(0, 1);
+    const redis = openRedis({ name: 'locks', sentinels }, 600_000).on('error', () => {});
+    fixture.closeLater(() => redis.disconnect());
+    await once(redis, 'ready');
+    await waitFor(async () => String(await askPatiently(discovered, 'CLIENT', 'LIST')).includes(' sub=2 '));
+    // Our Sentinel still greets this address, and would adopt the other master if it got a greeting back.
+    await askPatiently(group.sentinels[0]!, 'ACL', 'SETUSER', 'default', '-publish');
+    const config = [`port ${discovered.port}`, 'bind 127.0.0.1', `sentinel monitor locks 127.0.0.1 ${theirs.port} 2`];
+    discovered.pause();
+    writeFileSync(`${discovered.directory}/sentinel.conf`, [...config, 'sentinel config-epoch locks 3'].join('\n'));
+    await Promise.all([discovered.restart(), once(redis, 'ready')]);
+    expect(redis.stream.remotePort).toBe(group.nodes[0]!.port);
   });
 
   test('stays connected if the master that it already uses is announced', async () => {

@@ -4,6 +4,7 @@ import type { Redis, RedisOptions } from 'ioredis';
 import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
 import { FailoverListener, listenerOptions } from './failover-listener.js';
+import { SentinelTrust } from './sentinel-trust.js';
 
 describe('A listener for failovers', () => {
   beforeEach(() => void jest.useFakeTimers());
@@ -36,21 +37,27 @@ describe('A listener for failovers', () => {
   function clientWith(epochs: (string | undefined)[]) {
     return Object.assign(new EventEmitter(), {
       announced: 0,
-      call: async () => [
-        'name',
-        'locks',
-        'config-epoch',
-        epochs.shift() ?? (await Promise.reject(new Error('closed'))),
-      ],
+      call: async (_: string, question: string) => {
+        const epoch = question === 'master' && epochs.shift();
+        if (!epoch) throw new Error('NOPERM');
+        return ['name', 'locks', 'config-epoch', epoch];
+      },
       disconnect: jest.fn(),
       subscribe: async () => 1,
     });
+  }
+
+  function trustOnMaster() {
+    const trust = new SentinelTrust([]);
+    trust.onMasterNamed({}, 'a 1');
+    return trust;
   }
 
   function listener(epochs: (string | undefined)[]) {
     const client = clientWith(epochs);
     new FailoverListener(
       'locks',
+      trustOnMaster(),
       () => client as unknown as Redis,
       () => client.announced++,
     ).listenTo([{}]);
@@ -108,26 +115,43 @@ describe('A listener for failovers', () => {
   });
 
   test.each([
-    ['+switch-master', 'locks old 1 new 2'],
-    ['+promoted-slave', 'slave new:2 new 2 @ locks old 1'],
-  ])('reports the Sentinel and both masters of %s', (channel, text) => {
-    const [client, onFailover] = [clientWith(['0']), jest.fn()];
-    new FailoverListener('locks', () => client as unknown as Redis, onFailover).listenTo([{ port: 3 }]);
+    ['+switch-master', 'locks old 1 new 2', 'onSwitched'],
+    ['+promoted-slave', 'slave new:2 new 2 @ locks old 1', 'onPromoted'],
+  ] as const)('reports the Sentinel and both masters of %s', (channel, text, method) => {
+    const [client, trust] = [clientWith(['0']), trustOnMaster()];
+    const judged = jest.spyOn(trust, method);
+    new FailoverListener('locks', trust, () => client as unknown as Redis, jest.fn()).listenTo([{ port: 3 }]);
     client.emit('message', channel, text);
     jest.runAllTimers();
-    expect(onFailover.mock.calls).toEqual([[{ port: 3 }, 'new 2', 'old 1']]);
+    expect(judged.mock.calls).toMatchObject([[{ sentinel: { port: 3 } }, 'new 2', 'old 1']]);
+  });
+
+  test.each([
+    ['reconf_slaves', true],
+    ['wait_promotion', false],
+  ])('reports the state of each Sentinel in the step %s of a failover', async (step, isFinishing) => {
+    const fields = ['config-epoch', '2', 'failover-state', step];
+    const call = async (_: string, question: string) => (question === 'myid' ? 'x' : fields);
+    const [client, trust] = [Object.assign(clientWith([]), { call }), trustOnMaster()];
+    const judged = jest.spyOn(trust, 'onListening');
+    new FailoverListener('locks', trust, () => client as unknown as Redis, jest.fn()).listenTo([{}, {}]);
+    client.emit('ready');
+    await jest.advanceTimersByTimeAsync(0);
+    const state = { id: 'x', epoch: 2, isFinishing };
+    expect(judged.mock.calls).toMatchObject([true, false].map((isFirst) => [{ isFirst }, state, false]));
   });
 
   test.each(['ready', 'close'])("listens through the previous client until the next one's %s event", async (event) => {
     const [previous, next, onFailover] = [clientWith(['0']), clientWith(['0']), jest.fn()];
     const failovers = new FailoverListener(
       'locks',
+      trustOnMaster(),
       ({ port }) => [previous, next][port!] as unknown as Redis,
       onFailover,
     );
     for (const port of [0, 1]) failovers.listenTo([{ port }]);
     previous.emit('message', '+switch-master', 'locks a 1 b 1');
-    previous.emit('message', '+promoted-slave', 'slave b:1 b 1 @ locks a 1');
+    previous.emit('message', '+promoted-slave', 'slave c:1 c 1 @ locks a 1');
     next.emit(event);
     await jest.advanceTimersByTimeAsync(250);
     expect([onFailover, previous.disconnect, next.disconnect].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 0]);

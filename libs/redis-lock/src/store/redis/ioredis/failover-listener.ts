@@ -1,6 +1,7 @@
 import type { Redis, RedisOptions } from 'ioredis';
 import { time } from '../../../shared/time.js';
-import type { Address } from './sentinel-list.js';
+import { fieldOf, type Address } from './sentinel-list.js';
+import type { Heard, SentinelTrust } from './sentinel-trust.js';
 
 const SWITCHED = '+switch-master';
 const PROMOTED = '+promoted-slave';
@@ -10,9 +11,6 @@ const SPREAD_MS = 250;
 
 /** How long a listener waits before it reconnects, in ms. */
 const RECONNECT_MS = { ours: 1_500, ioredis: 60_000 };
-
-/** Sentinels share their state every 2 s, so an epoch that is still lower after this many reconnects has been reset. */
-const MAX_TIMES_BEHIND = 2;
 
 /** The options of a client that listens for failovers, given those of the connection. */
 export function listenerOptions({ sentinelReconnectStrategy: retryStrategy }: RedisOptions): RedisOptions {
@@ -40,51 +38,52 @@ export class FailoverListener {
 
   constructor(
     private readonly masterName: string,
+    private readonly trust: SentinelTrust,
     private readonly open: (sentinel: Address) => Redis,
-    private readonly onFailover: (sentinel: Address, newMaster?: string, replaced?: string) => void,
+    private readonly onFailover: () => void,
   ) {}
 
   /** Opens a client for each Sentinel. The previous ones stay until the first of the list listens or fails. */
   listenTo(sentinels: Address[]): void {
     const previous = [...this.clients];
-    for (const each of sentinels) this.listen(each, () => each === sentinels[0] && this.close(previous.splice(0)));
+    for (const [at, sentinel] of sentinels.entries())
+      this.listen({ sentinel, isFirst: at === 0, timesBehind: 0 }, () => at === 0 && this.close(previous.splice(0)));
   }
 
   close(clients: Iterable<Redis> = this.clients): void {
     for (const client of clients) if (this.clients.delete(client)) client.disconnect();
   }
 
-  private listen(sentinel: Address, onSettled: () => unknown): void {
-    const { masterName } = this;
-    const client = this.open(sentinel);
-    const announce = (...masters: string[][]): unknown =>
-      this.clients.has(client) && this.onFailover(sentinel, ...masters.map((address) => address.join(' ')));
-    let knownEpoch: number | undefined;
-    let timesBehind = 0;
+  private listen(heard: Heard, onSettled: () => unknown): void {
+    const { masterName, trust } = this;
+    const client = this.open(heard.sentinel);
+    const report = (judge: () => boolean | 'later'): void => {
+      const verdict = this.clients.has(client) && judge();
+      if (verdict === 'later') client.disconnect(true);
+      else if (verdict) this.onFailover();
+    };
+    // The user's own strategy may take too long to listen again.
     let isOurDelay = false;
     const catchUp = async (): Promise<void> => {
+      const pendingId = client.call('sentinel', 'myid').catch(() => undefined);
       const fields = (await client.call('sentinel', 'master', masterName)) as string[];
-      // Each failover raises the epoch. Another address proves nothing: the Sentinel may have come back with old state.
-      const epoch = Number(fields[fields.indexOf('config-epoch') + 1]);
-      knownEpoch ??= epoch;
-      // Such a Sentinel announces a switch as it catches up, when others may still name the old master. Listen later,
-      // unless the user's strategy decides when.
-      if (epoch < knownEpoch && isOurDelay && ++timesBehind <= MAX_TIMES_BEHIND) return client.disconnect(true);
-      if (epoch > knownEpoch) announce();
-      [knownEpoch, timesBehind] = [epoch, 0];
+      const isFinishing = fieldOf(fields, 'failover-state')?.startsWith('reconf') === true;
+      const state = { id: await pendingId, epoch: Number(fieldOf(fields, 'config-epoch')), isFinishing };
+      report(() => trust.onListening(heard, state, isOurDelay));
     };
     this.clients.add(client.once('close', onSettled));
     client.on('reconnecting', (ms: number) => (isOurDelay = ms === RECONNECT_MS.ours));
     client.on('ready', () => {
-      // The question goes first, because a subscriber can't ask. An ACL may allow only the first channel.
+      // The questions go first, because a subscriber can't ask. An ACL may allow only the first channel.
       void Promise.allSettled([catchUp(), client.subscribe(SWITCHED), client.subscribe(PROMOTED)]).then(onSettled);
     });
     client.on('message', (channel: string, text: string) => {
-      const words = text.split(' ');
-      if (channel === SWITCHED && text.startsWith(`${masterName} `)) announce(words.slice(-2), words.slice(-4, -2));
+      const addressAt = (index: number): string => text.split(' ').splice(index, 2).join(' ');
+      if (channel === SWITCHED && text.startsWith(`${masterName} `))
+        report(() => trust.onSwitched(heard, addressAt(-2), addressAt(-4)));
       // The Sentinel that leads a failover announces it only after waiting for all replicas, also for retired ones.
       if (channel === PROMOTED && text.includes(` @ ${masterName} `))
-        time.setTimeout(() => announce(words.slice(2, 4), words.slice(-2)), SPREAD_MS).unref();
+        time.setTimeout(() => report(() => trust.onPromoted(heard, addressAt(2), addressAt(-2))), SPREAD_MS).unref();
     });
   }
 }

@@ -4,29 +4,10 @@ import { SentinelList } from './sentinel-list.js';
 const entry = (ip: string, port: number, flags = 'sentinel'): string[] =>
   Object.entries({ name: 'id', ip, port: String(port), flags }).flat();
 
-test.each([
-  ['', [1, 2, 3]],
-  ['named', [3, 1, 2]],
-  ['named round', [3, 1, 2]],
-  ['named reached master', [2, 3, 1]],
-  ['named reached replica', [3, 1, 2]],
-  ['named reached', [2, 3, 1]],
-  ['named reached named reached', [3, 1, 2]],
-  ['named reached master named reached', [2, 3, 1]],
-  ['named announced', [1, 2, 3]],
-])('after the events "%s", asks in the order %j', (events, order) => {
+test('copies the configured Sentinels, each once', () => {
   const [first, second] = [{ port: 1 }, { port: 2 }];
-  const list = new SentinelList({ sentinels: Object.freeze([first, second, first, { port: 3 }]) as never });
-  const actions: Record<string, () => unknown> = {
-    round: () => list.nextRound(),
-    named: () => list.onMasterNamed(second),
-    reached: () => list.onMasterReached(),
-    master: () => list.onRoleChecked(true),
-    replica: () => list.onRoleChecked(false),
-    announced: () => list.onFailoverAnnounced(first),
-  };
-  for (const event of events.match(/\w+/g) ?? []) actions[event]!();
-  expect(list.nextRound().map(({ port }) => port)).toEqual(order);
+  const list = new SentinelList({ sentinels: Object.freeze([first, second, first]) as never });
+  expect(list.addresses).toEqual([first, second]);
 });
 
 test('discovers only Sentinels that are new and connected', () => {
