@@ -130,14 +130,14 @@ describe('A listener for failovers', () => {
     ['reconf_slaves', true],
     ['wait_promotion', false],
   ])('reports the state of each Sentinel in the step %s of a failover', async (step, isFinishing) => {
-    const fields = ['config-epoch', '2', 'failover-state', step];
+    const fields = ['ip', 'a', 'port', '1', 'config-epoch', '2', 'failover-state', step];
     const call = async (_: string, question: string) => (question === 'myid' ? 'x' : fields);
     const [client, trust] = [Object.assign(clientWith([]), { call }), trustOnMaster()];
     const judged = jest.spyOn(trust, 'onListening');
     new FailoverListener('locks', trust, () => client as unknown as Redis, jest.fn()).listenTo([{}, {}]);
     client.emit('ready');
     await jest.advanceTimersByTimeAsync(0);
-    const state = { id: 'x', epoch: 2, isFinishing };
+    const state = { id: 'x', master: 'a 1', epoch: 2, isFinishing };
     expect(judged.mock.calls).toMatchObject([true, false].map((isFirst) => [{ isFirst }, state, false]));
   });
 

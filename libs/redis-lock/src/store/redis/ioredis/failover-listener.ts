@@ -68,7 +68,8 @@ export class FailoverListener {
       const pendingId = client.call('sentinel', 'myid').catch(() => undefined);
       const fields = (await client.call('sentinel', 'master', masterName)) as string[];
       const isFinishing = fieldOf(fields, 'failover-state')?.startsWith('reconf') === true;
-      const state = { id: await pendingId, epoch: Number(fieldOf(fields, 'config-epoch')), isFinishing };
+      const master = `${fieldOf(fields, 'ip')} ${fieldOf(fields, 'port')}`;
+      const state = { id: await pendingId, master, epoch: Number(fieldOf(fields, 'config-epoch')), isFinishing };
       report(() => trust.onListening(heard, state, isOurDelay));
     };
     this.clients.add(client.once('close', onSettled));

@@ -8,9 +8,9 @@ function play(events: string) {
   order.push({ port: 3 });
   const listeners: Heard[] = order.map((sentinel, at) => ({ sentinel, isFirst: at === 0, timesBehind: 0 }));
   const results = events.split(', ').map((event) => {
-    const [, by, verb = '', a, b] = /^(\d)? ?(\w+) ?(\w+)? ?(\w+)?$/.exec(event)!;
+    const [, by, verb = '', a, b, master = 'B'] = /^(\d)? ?(\w+) ?(\w+)? ?(\w+)? ?(\w+)?$/.exec(event)!;
     const heard = listeners[Number(by) - 1]!;
-    const state = { epoch: Number(a), id: b, isFinishing: verb === 'finishing' };
+    const state = { epoch: Number(a), id: b, master, isFinishing: verb === 'finishing' };
     const actions: Record<string, () => unknown> = {
       round: () => void trust.nextRound(),
       query: () => trust.onQuery(),
@@ -58,6 +58,7 @@ test.each([
   ['another Sentinel at a configured address', '2 epoch 1 x, 2 epoch 2 y', true, 2],
   ['another Sentinel at a discovered address', '3 epoch 1 x, 3 epoch 2 y', true, 1],
   ['its later epoch', '3 epoch 1 x, 3 epoch 1 y, 3 epoch 2 y', true, 1],
+  ['its epoch after it has named our master', '3 epoch 1 x, 3 epoch 1 y A, 3 epoch 2 y', true, 3],
   ['its switch of our master', '3 epoch 1 x, 3 epoch 1 y, 3 switches A B', true, 3],
   ['a lower epoch', '3 epoch 5, 3 epoch 0, 3 epoch 0', 'later', 1],
   ['a reset epoch', '3 epoch 5, 3 epoch 0, 3 epoch 0, 3 epoch 0, 3 epoch 1', true, 3],

@@ -7,6 +7,7 @@ const MAX_TIMES_BEHIND = 2;
 export interface SentinelState {
   /** Undefined if our user may not ask for it. */
   readonly id: unknown;
+  readonly master: string;
   /** Each failover raises it. Another master's address proves nothing: the Sentinel may have come back with old state. */
   readonly epoch: number;
   /** Whether it has promoted a replica, and has yet to announce the switch. */
@@ -35,7 +36,7 @@ export class SentinelTrust {
   /** The masters that were announced since the last query began. */
   private readonly announced = new Set<string | undefined>();
   private readonly configured: ReadonlySet<Address>;
-  /** The discovered addresses that another Sentinel has taken over. It may belong to another deployment. */
+  /** The discovered addresses with a new Sentinel. Until it names our master, it may belong to another deployment. */
   private readonly takenOver = new Set<Address>();
 
   /** @param order the configured Sentinels. It's reordered here, and the caller appends those that it discovers. */
@@ -80,6 +81,7 @@ export class SentinelTrust {
   onListening(heard: Heard, state: SentinelState, canListenLater: boolean): boolean | 'later' {
     const { sentinel, state: known = state } = heard;
     if (state.id && known.id && state.id !== known.id && !this.configured.has(sentinel)) this.takenOver.add(sentinel);
+    if (state.master === this.latest) this.takenOver.delete(sentinel);
     if (heard.isFirst) this.firstEpoch = state.epoch;
     if (state.epoch < known.epoch && canListenLater && ++heard.timesBehind <= MAX_TIMES_BEHIND) return 'later';
     [heard.state, heard.timesBehind] = [state, 0];
