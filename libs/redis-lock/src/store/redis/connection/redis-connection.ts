@@ -56,8 +56,6 @@ export class RedisConnection {
   private readonly watches: RefusalWatch<Refusal>[] = [];
   /** The connections from {@link openInbox} that have a socket. */
   private readonly inboxes = new Set<Redis>();
-  /** A READONLY since the last probe. It drops the connection, so resent commands can keep every probe from a reply. */
-  private readOnlyError: LockUnavailableError | undefined;
   /** Follows the refusals of scripts. */
   readonly refusals: RefusalWatch<LockUnavailableError>;
   /** The connections on which this server's locks wait for its replicas. */
@@ -70,13 +68,14 @@ export class RedisConnection {
     const { commandTimeoutMs, replyTimeoutMs = commandTimeoutMs, batching } = options;
     this.backlog = new Backlog(replyTimeoutMs, options.replyTimeoutMs === undefined);
     this.redis.on('close', () => this.backlog.reset());
+    // READONLY drops the connection, so commands that are resent can keep every probe from getting its own reply.
+    let readOnly: LockUnavailableError | undefined;
+    this.redis.on(READ_ONLY, (error: Error) => (readOnly = toUnavailable('ping', error)));
     this.refusals = this.watch(async () => {
+      readOnly = undefined;
       const result = judgePing(await this.ping(commandTimeoutMs), this.failure);
-      const { readOnlyError } = this;
-      this.readOnlyError = undefined;
-      return result === 'unknown' ? (readOnlyError ?? result) : result;
+      return result === 'unknown' ? (readOnly ?? result) : result;
     });
-    this.redis.on(READ_ONLY, (error: Error) => (this.readOnlyError = toUnavailable('ping', error)));
     const { link, backlog, recover } = this;
     this.sender = new BatchingSender({ link, backlog, commandTimeoutMs, batching, recover });
     const { onBroken: _, ...pooled } = { ...options, warnings: MUTE, dedupedWarnings: MUTE, pingKeys: undefined };
