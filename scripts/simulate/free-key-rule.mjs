@@ -15,6 +15,9 @@ const CHECK_EVERY_MS = 10;
 /** The library's margin after a cooldown (30 ms), the delay of a Redlock hint (15 ms), and a few round trips. */
 const LIMIT_MS = 50;
 
+/** The longest delay of the default `backoff`. */
+const BACKOFF_MS = 1_000;
+
 /**
  * Checks that, while nothing is wrong, no key lies free while callers wait for it. It looks into the engines, so that it
  * also sees the locks that elections, idempotent calls and locks on several keys take.
@@ -24,6 +27,8 @@ export class FreeKeyRule {
   #engines = [];
   /** @type {Turn[]} */
   #turns = [];
+  /** The members that have held a lock. @type {Set<string>} */
+  #holders = new Set();
   /** Since when each key has had room for its waiters, without admitting one. @type {Map<string, number>} */
   #freeSince = new Map();
 
@@ -40,6 +45,7 @@ export class FreeKeyRule {
     const startHold = keeper.startHold.bind(keeper);
     keeper.startHold = (...args) => {
       const lock = startHold(...args);
+      this.#holders.add(lock.scope.hold.lease.member);
       this.#freeSince.delete(lock.key);
       if (this.#applies) this.#turns.push({ hold: lock.scope.hold, beganAt: this.world.scheduler.now });
       return lock;
@@ -71,7 +77,7 @@ export class FreeKeyRule {
     }
     this.#freeSince = new Map([...free].map((key) => [key, this.#freeSince.get(key) ?? now]));
     for (const [key, since] of this.#freeSince) {
-      if (now - since <= LIMIT_MS) continue;
+      if (now - since <= LIMIT_MS + (this.#hasSplitVote(key) ? BACKOFF_MS : 0)) continue;
       return this.world.violated(
         new Violation('free key', `"${key}" has had room for its waiters for ${now - since} ms`),
       );
@@ -89,6 +95,17 @@ export class FreeKeyRule {
     return (
       Math.max(turn.beganAt + minHoldMs, turn.endedAt + keepMs) + (needsPoll ? this.world.library.port.POLL_CAP_MS : 0)
     );
+  }
+
+  /**
+   * Whether a Redlock waiter was refused in favour of a member that got no majority either. Both then back off.
+   *
+   * @param {string} key
+   */
+  #hasSplitVote(key) {
+    if (this.world.plan.topology !== 'redlock') return false;
+    const named = this.#engines.map((engine) => engine['queues'].find(key, undefined)?.holderFor()?.holder);
+    return named.some((member) => member?.includes('#') && !this.#holders.has(member));
   }
 
   /** How many permits of a key are in use. @param {string} key */

@@ -111,3 +111,18 @@ describe('A Redlock waiter (timing)', () => {
     await fixture.expectNothingLeft();
   });
 });
+
+describe('A Redlock waiter that is woken, but overtaken', () => {
+  const fixture = VirtualFixture.use('redlock');
+
+  test('is woken again by a release that follows at once', async () => {
+    const rival = fixture.client();
+    const lock = await rival.acquire('k');
+    const entered = fixture.client(SLOW).run('k', () => fixture.now);
+    await fixture.sleep(100);
+    const releasedAt = fixture.now;
+    await lock.release();
+    await rival.run('k', async () => fixture.sleep(7));
+    expect((await entered) - releasedAt).toBeLessThan(20);
+  });
+});

@@ -8,9 +8,9 @@ import { time } from '../../shared/time.js';
 /** How long to wait for the other servers after the first one reports that a lock is free, in ms. */
 const COLLECT_MS = 10;
 
-/** How many servers have notified a member that a lock is free. */
+/** The servers that have notified a member that a lock is free. */
 interface Hint {
-  votes: number;
+  readonly servers: Set<object>;
   readonly timer: NodeJS.Timeout;
 }
 
@@ -33,14 +33,16 @@ export class WakeInbox implements GrantInbox {
   private wasOpened = false;
 
   constructor(private readonly options: WakeInboxOptions) {
-    const listener: GrantListener = {
-      granted: (grant) => this.onHint(grant),
+    const listenerOf = (server: object): GrantListener => ({
+      granted: (grant) => this.onHint(server, grant),
       forced: (notice) => options.listener.forced?.(notice),
       opened: () => this.onServerOpened(),
       refused: () => undefined,
-    };
+    });
     const warnings = dedupeWarnings(options.warnings);
-    this.inboxes = options.group.all.map((servers) => new RedisGrantInbox({ ...options, warnings, servers, listener }));
+    this.inboxes = options.group.all.map(
+      (servers) => new RedisGrantInbox({ ...options, warnings, servers, listener: listenerOf(servers) }),
+    );
   }
 
   get generation(): number {
@@ -68,29 +70,20 @@ export class WakeInbox implements GrantInbox {
     if (++this.openCount === this.options.group.majority) this.options.listener.opened();
   }
 
-  private onHint({ key, member }: Grant): void {
+  /** Wakes a member once per release. A second message from one server is about the next release. */
+  private onHint(server: object, { key, member }: Grant): void {
+    const { group, listener } = this.options;
     const known = this.hints.get(member);
-    if (known) {
-      if (++known.votes === this.options.group.majority) this.wake(key, member, known);
+    if (known && !known.servers.has(server)) {
+      if (known.servers.add(server).size === group.majority) listener.freed?.({ key, member });
       return;
     }
-    const hint: Hint = {
-      votes: 1,
-      timer: runInBackground(() =>
-        time
-          .setTimeout(() => {
-            this.hints.delete(member);
-            if (hint.votes < this.options.group.majority) this.wake(key, member, hint);
-          }, COLLECT_MS)
-          .unref(),
-      ),
+    time.clearTimeout(known?.timer);
+    const servers = new Set([server]);
+    const onTimeout = (): void => {
+      this.hints.delete(member);
+      if (servers.size < group.majority) listener.freed?.({ key, member });
     };
-    this.hints.set(member, hint);
-  }
-
-  /** Wakes a member once. Other servers' messages about the same release are ignored until the hint's timer fires. */
-  private wake(key: string, member: string, hint: Hint): void {
-    hint.votes = Math.max(hint.votes, this.options.group.majority);
-    this.options.listener.freed?.({ key, member });
+    this.hints.set(member, { servers, timer: runInBackground(() => time.setTimeout(onTimeout, COLLECT_MS).unref()) });
   }
 }
