@@ -49,6 +49,18 @@ describe('A holder that keeps its key', () => {
     expectBetween((await entered) - releasedAt, keep - 1, keep + 35);
   });
 
+  test('lets a waiter in if its fixed lease is lost just before its cooldown ends', async () => {
+    const first = await fixture.client().acquire('a');
+    const granted = fixture.client().acquire('a', { ttl: 500, minHold: 500, renew: false });
+    await fixture.sleep(50);
+    const entered = fixture.client().run('a', () => fixture.now);
+    await fixture.sleep(50);
+    await first.release();
+    await granted;
+    const grantedAt = fixture.now;
+    expectBetween((await entered) - grantedAt, 498, 535);
+  });
+
   test.each([
     [{ minHold: 0 }, 1],
     [{ minHold: 200 }, 2],

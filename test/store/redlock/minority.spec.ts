@@ -1,4 +1,4 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
 import { COOLDOWN_FIELD } from '../../../libs/redis-lock/src/store/layout.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
@@ -142,4 +142,18 @@ test('A read-only server is logged, although resent releases keep dropping its c
   server(0).refusal = undefined;
   await fixture.sleep(2_000);
   expect(fixture.warnings.slice(1)).toEqual([expect.stringMatching(/^\[REDIS_RECOVERED\] Node 1 of 3/)]);
+});
+
+test('A server that returns gets the release that it missed, but not its repeat after the cooldown', async () => {
+  const client = await connectedClient();
+  const lock = await client.acquire('order', { minHold: 1_000 });
+  server(0).isUp = false;
+  fixture.disconnect(client);
+  await fixture.sleep(500);
+  expect(await lock.release()).toBe('kept');
+  await fixture.sleep(2_000);
+  const resent = jest.spyOn(server(0), 'run');
+  server(0).isUp = true;
+  await fixture.sleep(5_000);
+  expect(resent.mock.calls.flat(2).filter((arg) => arg === fixture.redisKey('order'))).toHaveLength(1);
 });

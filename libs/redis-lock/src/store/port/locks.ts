@@ -159,6 +159,8 @@ export interface ReleaseCommand {
    * the owner and says so in the reply. Not used with shares.
    */
   readonly successor?: Successor | undefined;
+  /** @internal Set if the release has succeeded before, so that it needn't reach every server. */
+  readonly isRepeat?: boolean;
 }
 
 /** The releasing client's next member that wants the same key. */

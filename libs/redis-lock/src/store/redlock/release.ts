@@ -17,10 +17,11 @@ export class Release extends Vote<Status, ReleaseReply> {
 
   constructor(
     servers: ServerGroup,
-    { key, member, token, minHoldMs }: ReleaseCommand,
+    private readonly command: ReleaseCommand,
     keys: readonly [lock: string, queue: string],
   ) {
-    super(servers, key);
+    super(servers, command.key);
+    const { key, member, token, minHoldMs } = command;
     this.call = { key, keys, args: [member, token === undefined ? '' : String(token), String(minHoldMs)] };
   }
 
@@ -30,7 +31,7 @@ export class Release extends Vote<Status, ReleaseReply> {
   }
 
   protected override onServerFailure(server: RedisConnection, error: LockUnavailableError): void {
-    this.servers.missed.addRelease(server, this.call, error);
+    if (!this.command.isRepeat) this.servers.missed.addRelease(server, this.call, error);
   }
 
   protected onReply(_: RedisConnection, status: Status): void {
