@@ -3,8 +3,6 @@
  * @property {string} lib the library's package folder
  * @property {number} retryMs how often a peer that polls asks again
  * @property {{ host: string, port: number }[]} [cluster] instead of the URL, for this library and redis-semaphore
- * @property {boolean} [renew] whether the lease is renewed, where that is a choice
- * @property {() => void} [onLost] called when a lock is lost, where the competitor tells
  *
  * @typedef {object} LockUser what a work gets to know of a competitor
  * @property {(key: string) => Promise<(() => Promise<unknown>) & { permits?: number }>} acquire waits without end; gives
@@ -13,25 +11,22 @@
  *
  * @typedef {object} Competitor
  * @property {string} name as it is shown
- * @property {'own' | 'floor' | 'peer' | 'publish' | 'single' | 'distant' | 'nodes' | 'semaphore' | 'read/write' | 'replicas' | 'replicated' | 'metrics' | 'idempotency'} group those after
- *   `publish` do one kind of work only
- * @property {boolean} [renews] whether a handle renews its lease by itself
+ * @property {'own' | 'floor' | 'peer' | 'single' | 'distant' | 'nodes' | 'semaphore' | 'read/write' | 'replicated' | 'metrics' | 'idempotency'} group those after
+ *   `peer` do one kind of work only
  * @property {boolean} [waits] false: it has no way to wait for a key that is held
  * @property {(url: string, options: OpenOptions) => Promise<LockUser>} open
  */
 import { floor } from './floor.mjs';
 import { nodeIdempotency } from './node-idempotency.mjs';
-import { majority, ownNodes, ownNodesWithoutFencing, redisSemaphoreNodes } from './nodes.mjs';
+import { majority, ownNodes, redisSemaphoreNodes } from './nodes.mjs';
 import { baseline, baselineOf, own, ownFair, ownMetrics, ownReplicated } from './own.mjs';
-import { publish } from './publish.mjs';
 import { ownReadWrite, ownWithoutReaders } from './read-write.mjs';
 import { redisKitLock } from './redis-kit-lock.mjs';
 import { redisSemaphore } from './redis-semaphore.mjs';
-import { besideNobody, besideWaiting } from './replicas.mjs';
 import { redlockUniversal } from './redlock-universal.mjs';
 import { ownSemaphore, redisSemaphoreSemaphore } from './semaphores.mjs';
 import { sesamecareRedlock } from './sesamecare-redlock.mjs';
-import { ownBackground, ownRun, scriptsAlone } from './single.mjs';
+import { ownBackground, ownRun } from './single.mjs';
 import { simpleRedisMutex } from './simple-redis-mutex.mjs';
 import { verrou } from './verrou.mjs';
 
@@ -47,20 +42,15 @@ export const competitors = [
   simpleRedisMutex,
   verrou,
   redisKitLock,
-  publish,
   ownRun,
   ownBackground,
-  scriptsAlone,
   ownNodes,
-  ownNodesWithoutFencing,
   majority,
   redisSemaphoreNodes,
   ownSemaphore,
   redisSemaphoreSemaphore,
   ownReadWrite,
   ownWithoutReaders,
-  besideNobody,
-  besideWaiting,
   ownReplicated,
   ownMetrics,
   nodeIdempotency,

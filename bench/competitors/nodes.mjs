@@ -52,43 +52,29 @@ export const majority = {
   },
 };
 
-/**
- * @param {import('./index.mjs').OpenOptions} options
- * @param {object} more
- * @returns {Promise<import('./index.mjs').LockUser>}
- */
-async function openOwn({ lib }, more) {
-  const { createLockClient } = await importLibrary(lib);
-  const servers = await startNodes(count);
-  const client = createLockClient({ nodes: servers.map(({ url }) => url), ttl: ttlMs, wait: Infinity, ...more });
-  // All five have to be connected.
-  for (let held = 0; held < count;) {
-    const handle = await client.acquire('open');
-    await delay(50);
-    held = handle.nodes;
-    await handle.release();
-  }
-  return {
-    async acquire(key) {
-      const handle = await client.acquire(key);
-      return () => handle.release();
-    },
-    close: () => client.close(),
-  };
-}
-
 /** @type {import('./index.mjs').Competitor} */
 export const ownNodes = {
   name: 'nestjs-redis-lock, 5 nodes',
   group: 'nodes',
-  open: (_, options) => openOwn(options, {}),
-};
-
-/** @type {import('./index.mjs').Competitor} */
-export const ownNodesWithoutFencing = {
-  name: 'nestjs-redis-lock, 5 nodes, no fencing',
-  group: 'nodes',
-  open: (_, options) => openOwn(options, { fencing: false }),
+  async open(_, { lib }) {
+    const { createLockClient } = await importLibrary(lib);
+    const servers = await startNodes(count);
+    const client = createLockClient({ nodes: servers.map(({ url }) => url), ttl: ttlMs, wait: Infinity });
+    // All five have to be connected.
+    for (let held = 0; held < count;) {
+      const handle = await client.acquire('open');
+      await delay(50);
+      held = handle.nodes;
+      await handle.release();
+    }
+    return {
+      async acquire(key) {
+        const handle = await client.acquire(key);
+        return () => handle.release();
+      },
+      close: () => client.close(),
+    };
+  },
 };
 
 /** @type {import('./index.mjs').Competitor} */

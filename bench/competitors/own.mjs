@@ -18,11 +18,10 @@ export function importLibrary(lib, entry = 'index.js') {
  * @param {object} [clientOptions]
  * @returns {Promise<import('./index.mjs').LockUser>}
  */
-async function open(url, { lib, onLost, cluster }, acquireOptions, clientOptions) {
+async function open(url, { lib, cluster }, acquireOptions, clientOptions) {
   const { createLockClient } = await importLibrary(lib);
   const connection = cluster ? { cluster } : url;
   const client = createLockClient({ connection, ttl: ttlMs, wait: Infinity, ...clientOptions });
-  if (onLost) client.events.on('lost', onLost);
   try {
     const handle = await client.acquire('open', acquireOptions);
     await handle.release();
@@ -44,7 +43,6 @@ async function open(url, { lib, onLost, cluster }, acquireOptions, clientOptions
 export const own = {
   name: 'nestjs-redis-lock',
   group: 'own',
-  renews: true,
   open: (url, options) => open(url, options),
 };
 

@@ -6,16 +6,9 @@ import { ttlMs } from './ttl.mjs';
 export const redisSemaphore = {
   name: 'redis-semaphore',
   group: 'peer',
-  renews: true,
-  async open(url, { retryMs, cluster, renew = false, onLost = () => {} }) {
+  async open(url, { retryMs, cluster }) {
     const redis = cluster ? new Cluster(cluster) : new Redis(url);
-    const options = {
-      lockTimeout: ttlMs,
-      acquireTimeout: Infinity,
-      retryInterval: retryMs,
-      onLockLost: onLost,
-      ...(renew ? {} : { refreshInterval: 0 }),
-    };
+    const options = { lockTimeout: ttlMs, acquireTimeout: Infinity, retryInterval: retryMs, refreshInterval: 0 };
     return {
       async acquire(key) {
         const mutex = new Mutex(redis, key, options);

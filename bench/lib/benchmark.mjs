@@ -40,7 +40,7 @@ export async function runBenchmark({ lib, baseline, isShort, retryMs, maxRounds,
   const nested = new Map();
   const doubts = [];
   // Who takes no lock has no scripts, and of who has servers of its own no requests are counted.
-  const isCounted = ({ group }) => !['publish', 'nodes', 'replicas', 'replicated', 'idempotency'].includes(group);
+  const isCounted = ({ group }) => !['nodes', 'replicated', 'idempotency'].includes(group);
   const [others, lockers] = [competitors.filter((one) => !isCounted(one)), competitors.filter(isCounted)];
   others.forEach(() => progress.step());
   for (const { name } of lockers) {

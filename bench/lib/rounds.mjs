@@ -13,7 +13,7 @@ import { startChild } from './start-child.mjs';
  * @property {{ [figure: string]: number }} figures medians; sums of what must not happen
  */
 
-const sums = new Set(['failures', 'cutOff', 'bursts', 'lost', 'publishes']);
+const sums = new Set(['failures', 'cutOff', 'bursts', 'publishes']);
 const highest = new Set(['max']);
 
 /** A round takes a minute or two at most. */

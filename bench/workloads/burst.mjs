@@ -88,16 +88,3 @@ function burstOf(count, { retryMs }) {
 
 export const burst200 = burstOf(200, { retryMs: 5 });
 export const burst1000 = burstOf(1_000, { retryMs: 10 });
-
-/** @type {import('./index.mjs').Workload} */
-export const coldBurst = {
-  name: 'cold-burst',
-  title: 'The first burst of a new process: 200 callers on one key',
-  takes: waiting,
-  retryMs: 5,
-  rounds: 15,
-  async run({ open, counters, cutOffMs }) {
-    const user = await open();
-    return measure(counters, async () => ({ ops: (await burst(user, 'key', 200, cutOffMs)).waits.length }));
-  },
-};

@@ -28,17 +28,16 @@
  * @property {number} [retryMs] how often the peers that poll ask again, where another pause makes them faster
  * @property {boolean} [staysWarm] one process per competitor runs many short rounds; see `repeat`
  * @property {Column[]} [columns] instead of the usual ones
- * @property {number} [rounds] instead of the usual number: what takes a minute is done once
+ * @property {number} [rounds] instead of the usual number
  * @property {(context: RoundContext, competitor: Competitor) => Promise<RoundResult>} run
  * @property {(context: RoundContext, worker: import('../lib/workers.mjs').WorkerSide) => Promise<void>} [worker]
  */
-import { burst1000, burst200, coldBurst } from './burst.mjs';
+import { burst1000, burst200 } from './burst.mjs';
 import { fairWorkloads } from './fair.mjs';
-import { held } from './held.mjs';
 import { decorated } from './decorated.mjs';
 import { memory } from './memory.mjs';
 import { ownKeys, ownKeys8, ownKeysCluster, ownKeysNodes, ownKeysSemaphore, single } from './own-keys.mjs';
-import { nodes, replicas } from './nodes.mjs';
+import { nodes } from './nodes.mjs';
 import { distantProcesses, processes, readWrite, semaphore } from './processes.mjs';
 import { sustained1000, sustained200 } from './sustained.mjs';
 import { wake } from './wake.mjs';
@@ -59,7 +58,6 @@ export const workloads = [
   ownKeysNodes,
   distant,
   ...routeWorkloads,
-  coldBurst,
   burst200,
   burst1000,
   sustained200,
@@ -70,10 +68,8 @@ export const workloads = [
   semaphore,
   readWrite,
   nodes,
-  replicas,
   replicated,
   wake,
-  held,
   memory,
   decorated,
 ];

@@ -32,12 +32,3 @@ export const nodes = {
   columns,
   run: one,
 };
-
-/** @type {import('./index.mjs').Workload} */
-export const replicas = {
-  name: 'replicas',
-  title: 'One caller, a new key each time, while other locks wait for a replica',
-  takes: ({ group }) => group === 'replicas',
-  columns,
-  run: one,
-};

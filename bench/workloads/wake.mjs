@@ -8,13 +8,12 @@ import { waiting } from './takes.mjs';
 export const wake = {
   name: 'wake',
   title: 'Release until the waiter in another client runs',
-  takes: (competitor) => waiting(competitor) || competitor.group === 'publish',
+  takes: waiting,
   // How many a second says nothing: there is a pause before each.
   columns: usualColumns.slice(1),
-  async run({ open, counters, seconds, quick }, { group }) {
+  async run({ open, counters, seconds, quick }) {
     const holder = await open();
-    // The one who subscribes is the one who publishes: it measures no lock.
-    const waiter = group === 'publish' ? holder : await open();
+    const waiter = await open();
     /** @type {number[]} */
     const waits = [];
     const until = async (/** @type {number} */ end, /** @type {string} */ name) => {
