@@ -5,6 +5,7 @@ import { NestFactory } from '@nestjs/core';
 import { holdLocksUntilCommit, LockService, RedisLockModule } from 'nestjs-redis-lock';
 import { DataSource, EntitySchema } from 'typeorm';
 import { startMariadb } from '../scripts/lib/servers.mjs';
+import { median } from './lib/numbers.mjs';
 
 const ROUNDS = 201;
 const CALLS = 100;
@@ -31,11 +32,6 @@ async function cpuOf(work) {
   for (let call = 0; call < CALLS; call++) await work();
   const { user, system } = process.cpuUsage(before);
   return (user + system) / CALLS;
-}
-
-/** @param {number[]} values */
-function median(values) {
-  return values.toSorted((one, other) => one - other)[values.length >> 1] ?? NaN;
 }
 
 const server = await startMariadb();
