@@ -39,7 +39,7 @@ const LONG = [
   // The example app, except for its start and one route
   'flash-sale/(bad-data|catalogue|instructions|labels|node|payments|plain-services|queued|queued-redis|rates|report|seckill|shutdown|stock|upgrade)',
   // An app for each of many combinations, or with another library
-  'nest/entry-points/(bullmq-recipe|grpc|transactional)',
+  'nest/entry-points/(bullmq-recipe|grpc)',
   'nest/guest',
   'nest/handlers/(other-interceptors|request-endings)',
   'nest/http/interceptors',

@@ -11,7 +11,7 @@ import {
 import { startMariadb, type MariadbServer } from '../../../scripts/lib/servers.mjs';
 import { NestFixture } from '../support/nest-fixture.js';
 import { describeWithMariadb, describeWithRedis } from '../../support/redis.js';
-import { deferred } from '../../support/wait-for.js';
+import { deferred, type Deferred } from '../../support/wait-for.js';
 
 @Entity()
 class Item {
@@ -41,6 +41,7 @@ class Stock {
 
   @Locked('stock:<0>', { wait: '50s' })
   @Transactional()
+  @Stop
   async lockOutside(id: number): Promise<number> {
     return this.readThenWrite(id);
   }
@@ -102,8 +103,36 @@ describeWithRedis('@Locked with @Transactional from typeorm-transactional', () =
       const app = await fixture.module({ providers: [Stock, { provide: DataSource, useValue: dataSource }] });
       return app.get(Stock);
     };
+    /** Makes the next transactions pause before their commit, until the end of the test at the latest. */
+    const stopAtCommit = (stock: Stock): { atCommit: Deferred<void>; commit: Deferred<void> } => {
+      const [atCommit, commit] = [deferred(), deferred()];
+      fixture.closeLater(() => commit.resolve());
+      stock.stopped = async () => {
+        atCommit.resolve();
+        await commit.promise;
+      };
+      return { atCommit, commit };
+    };
     const stockLeft = async (): Promise<number> =>
       (await dataSource.getRepository(Item).findOneByOrFail({ id: 1 })).stock;
+
+    test('admits the next caller only after the commit if the lock is outside', async () => {
+      const [first, second] = [await node(), await node()];
+      const { atCommit, commit } = stopAtCommit(first);
+
+      const firstSaw = first.lockOutside(1);
+      await atCommit.promise;
+      const { requested } = await fixture.watchRequests('stock:1');
+      const secondSaw = second.lockOutside(1);
+      await requested();
+      // The work is done but not committed, so the lock is still held.
+      expect(await fixture.isLocked('stock:1')).toBe(true);
+      expect(await stockLeft()).toBe(100);
+      commit.resolve();
+
+      expect([await firstSaw, await secondSaw]).toEqual([100, 99]);
+      expect(await stockLeft()).toBe(98);
+    });
 
     test('loses no update among 100 concurrent calls on two nodes if the lock is outside', async () => {
       const nodes = [await node(), await node()];
@@ -122,15 +151,10 @@ describeWithRedis('@Locked with @Transactional from typeorm-transactional', () =
 
     test('releases before the commit and loses an update if the lock is inside, as the docs warn', async () => {
       const [first, second] = [await node(), await node()];
-      const [released, commit] = [deferred(), deferred()];
-      fixture.closeLater(() => commit.resolve());
-      first.stopped = async () => {
-        released.resolve();
-        await commit.promise;
-      };
+      const { atCommit, commit } = stopAtCommit(first);
 
       const firstSaw = first.lockInside(1);
-      await released.promise;
+      await atCommit.promise;
       expect(await fixture.isLocked('stock:1')).toBe(false);
       const read = deferred<number>();
       second.afterRead = read.resolve;
