@@ -1,11 +1,9 @@
 // A process that joins the lock whose text comes in as a line, and leaves it with the next line. It reports each step.
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
+import { say } from '../support/say.mjs';
 
 const { url, prefix, ttl = '30s' } = JSON.parse(process.argv[2] ?? '{}');
-
-/** @param {string} event @param {object} [details] */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 const locks = createLockClient({ connection: url, prefix });
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();

@@ -5,11 +5,9 @@ import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
 import { Redis } from 'ioredis';
 import { createInterface } from 'node:readline';
 import { DataSource, EntitySchema } from 'typeorm';
+import { say } from './say.mjs';
 
 const { url, prefix, to, type, database, service } = JSON.parse(process.argv[2] ?? '{}');
-
-/** @param {string} event @param {object} [details] */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 const Item = new EntitySchema({
   name: 'item',

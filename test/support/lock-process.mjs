@@ -9,6 +9,7 @@
 import { createHook, executionAsyncResource } from 'node:async_hooks';
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
+import { say } from './say.mjs';
 
 let callbacks = 0;
 createHook({
@@ -29,9 +30,6 @@ const {
 } = JSON.parse(process.argv[2] ?? '{}');
 
 /** @typedef {{ key: string, options?: object, callers?: number }} LockRequest */
-
-/** @param {string} event @param {object} [details] */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 let { password } = JSON.parse(process.argv[2] ?? '{}');
 

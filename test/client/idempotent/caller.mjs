@@ -4,11 +4,9 @@ import { Redis } from 'ioredis';
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
+import { say } from '../../support/say.mjs';
 
 const { url, prefix, workMs = 0 } = JSON.parse(process.argv[2] ?? '{}');
-
-/** @param {string} event @param {object} [details] */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 const locks = createLockClient({ connection: url, prefix, logger: { warn() {} } });
 const redis = new Redis(url);

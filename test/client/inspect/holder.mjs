@@ -1,11 +1,9 @@
 // A process that waits for the lock "warm-up", so that its inbox is open, and then takes "order" again and again. It
 // reports when it has it, and when its signal aborts.
 import { createLockClient } from 'nestjs-redis-lock';
+import { say } from '../../support/say.mjs';
 
 const locks = createLockClient({ ...JSON.parse(process.argv[2] ?? '{}'), logger: { warn() {} } });
-
-/** @param {string} event @param {object} [details] */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 await (await locks.acquire('warm-up', { wait: '1m' })).release();
 for (let round = 0; ; round++) {

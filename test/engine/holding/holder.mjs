@@ -2,11 +2,9 @@
 // line, or never (`stubborn`). It prints its events, and exits by itself, without process.exit.
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
+import { say } from '../../support/say.mjs';
 
 const { url, prefix, ttl = '30s', drain = '10s', stubborn = false } = JSON.parse(process.argv[2] ?? '{}');
-
-/** @param {string} event @param {object} [details] */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 const locks = createLockClient({ connection: url, prefix, shutdown: { drain }, logger: { warn() {} } });
 locks.events.on('released', ({ outcome }) => say('released', { outcome }));

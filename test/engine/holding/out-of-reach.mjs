@@ -3,11 +3,9 @@
 import { createLockClient } from 'nestjs-redis-lock';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { say } from '../../support/say.mjs';
 
 const { url, prefix, unhandled } = JSON.parse(process.argv[2] ?? '{}');
-
-/** @param {string} event @param {object} [details] */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 /**
  * Counts the outcomes of these promises.

@@ -2,11 +2,9 @@
 // ends it.
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
+import { say } from '../../support/say.mjs';
 
 const { url, prefix, keys } = JSON.parse(process.argv[2] ?? '{}');
-
-/** @param {string} event @param {object} [details] */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 const locks = createLockClient({ connection: url, prefix, logger: { warn() {} } });
 await locks.isLocked('ready');

@@ -4,14 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { CronLocked, currentTask, LockService, RedisLockModule } from 'nestjs-redis-lock';
+import { say } from '../../support/say.mjs';
 
 /** A pause that can cost a tick: a cooldown of a whole period ends 500 ms before the next one. */
 const STALL_MS = 400;
 
 const { url, prefix } = JSON.parse(process.argv[2] ?? '{}');
 
-/** @param {string} event @param {object} details */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 const second = () => Math.floor(Date.now() / 1000);
 
 class Tasks {}

@@ -2,11 +2,9 @@
 import { NestFactory } from '@nestjs/core';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { CronLocked, currentLock, currentTask, LockService, RedisLockModule } from 'nestjs-redis-lock';
+import { say } from '../../support/say.mjs';
 
 const { url, prefix, schedule, ttl, hangs } = JSON.parse(process.argv[2] ?? '{}');
-
-/** @param {string} event @param {object} [details] */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 class Tasks {}
 const run = {

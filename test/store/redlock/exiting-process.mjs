@@ -1,11 +1,9 @@
 // A process that acquires and releases locks on several servers, one of which may be dead or hang, and then exits by
 // itself. It doesn't call process.exit, so a leaked timer or socket would keep it alive.
 import { createLockClient } from 'nestjs-redis-lock';
+import { say } from '../../support/say.mjs';
 
 const { nodes, prefix } = JSON.parse(process.argv[2] ?? '{}');
-
-/** @param {string} event @param {object} [details] */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 const locks = createLockClient({ nodes, prefix, shutdown: { drain: 0 }, logger: { warn() {} } });
 /** @type {Record<string, number>} */

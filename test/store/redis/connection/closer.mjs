@@ -2,11 +2,9 @@
 // long that took.
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
+import { say } from '../../../support/say.mjs';
 
 const { connection } = JSON.parse(process.argv[2] ?? '{}');
-
-/** @param {string} event @param {object} [details] */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 const logger = { warn: (/** @type {string} */ message) => say('warned', { message }) };
 // Nothing gives up by itself meanwhile.
