@@ -142,10 +142,10 @@ describeWithRedisServer("Where a simpler pool fails, our semaphore doesn't:", ()
 
   /** A process that takes a permit and is killed. */
   async function diesHolding(): Promise<unknown> {
-    const dies = fixture.process(new URL('../client/shares/permit-holder.mjs', import.meta.url), {
-      ttl: 3_000,
+    const dies = fixture.process(new URL('../support/lock-process.mjs', import.meta.url), {
+      hold: [{ key: 'pool', options: { permits: 2, ttl: 3_000 } }],
     });
-    await dies.waitForEvent('holding');
+    await dies.waitForEvent('obtained');
     const { holders } = await semaphores(2)[0].inspect();
     dies.kill('SIGKILL');
     return holders.at(-1);

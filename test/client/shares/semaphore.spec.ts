@@ -48,10 +48,10 @@ describeWithRedisServer('A semaphore', () => {
   test('frees only the permit of a dead holder, after its lease, and grants it to a waiter', async () => {
     const [mine, theirs] = twoNodes(2);
     const kept = await mine.acquire({ ttl: MINUTE });
-    const dies = fixture.process(new URL('./permit-holder.mjs', import.meta.url), {
-      ttl: 2_000,
+    const dies = fixture.process(new URL('../../support/lock-process.mjs', import.meta.url), {
+      hold: [{ key: 'pool', options: { permits: 2, ttl: 2_000 } }],
     });
-    await dies.waitForEvent('holding');
+    await dies.waitForEvent('obtained');
     const waiting = theirs.acquire({ wait: '50s' });
     await waitFor(async () => (await mine.inspect()).queued === 1);
     dies.kill('SIGKILL');
