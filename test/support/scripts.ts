@@ -7,7 +7,7 @@ const store = join(import.meta.dirname, '../../libs/redis-lock/src/store');
 /** The digests of the library's scripts in a store folder and its subfolders. */
 export async function digestsIn(folder: string): Promise<string[]> {
   const names = await readdir(join(store, folder), { recursive: true });
-  const files = names.filter((name) => /^(?!pieces).*(?<!\.spec|\.d)\.ts$/.test(name));
+  const files = names.filter((name) => /(?<!\.spec|\.d)\.ts$/.test(name));
   const digests = new Set<string>();
   // Imports one file at a time, because Jest mixes up a module that several others load concurrently.
   for (const name of files) {
