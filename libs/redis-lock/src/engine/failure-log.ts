@@ -5,15 +5,11 @@ import type { Warnings } from '../shared/warnings.js';
 import type { LockStore } from '../store/lock-store.js';
 import { ThrottledLog } from './observing/throttled-log.js';
 
-/** How many different permanent errors are logged. A reason may name a key, so there could be any number of them. */
-const MAX_WARNINGS = 20;
-
 /** The shortest series of failed calls that is logged. By then, the store would have logged an outage itself. */
 const SERIES = { calls: 3, ms: 5_000, maxGapMs: 60_000 };
 
 /** Logs the failures that would go unnoticed, because an HTTP response doesn't show an error's message. */
 export class FailureLog {
-  private readonly logged: string[] = [];
   private readonly seriesLog: ThrottledLog;
   private series = { calls: 0, firstAt: 0, lastAt: -Infinity };
 
@@ -27,9 +23,7 @@ export class FailureLog {
   /** Logs each error that a retry won't fix, once. */
   logIfPermanent(error: unknown): void {
     if (!(error instanceof LockUnavailableError) || error.retryable || isLogged(error)) return;
-    if (this.logged.includes(error.what) || this.logged.length === MAX_WARNINGS) return;
-    this.logged.push(error.what);
-    this.warnings.warn('COMMAND_REFUSED', error.message);
+    this.warnings.warn('COMMAND_REFUSED', error.message, { once: error.what });
   }
 
   /** Logs calls that keep failing with temporary errors while the store knows of no fault. */
