@@ -11,7 +11,7 @@ import { addStats } from './commands/stats.js';
 import { addTasks } from './commands/tasks.js';
 import { addWatch } from './commands/watch.js';
 import { describeFailure, EXIT, UsageError } from './errors.js';
-import { printable } from './output/printable.js';
+import { printable } from '../shared/printable.js';
 import { withoutPasswords } from './output/without-passwords.js';
 
 const { version } = createRequire(import.meta.url)('nestjs-redis-lock/package.json') as { version: string };

@@ -5,7 +5,7 @@ import { withClient } from '../connection/client.js';
 import { LocalServer } from '../dashboard/local-server.js';
 import { waitForExitSignal } from '../exit-signal.js';
 import { EXIT, UsageError } from '../errors.js';
-import { printable } from '../output/printable.js';
+import { printable } from '../../shared/printable.js';
 import { withoutPasswords } from '../output/without-passwords.js';
 import { addCommand } from './command.js';
 

@@ -8,7 +8,7 @@ import { holderText, processText } from '../locks/lock-columns.js';
 import { freeText } from '../locks/prefix-text.js';
 import { confirm, requireTerminal } from '../output/confirm.js';
 import { durationText } from '../output/duration-text.js';
-import { printable } from '../output/printable.js';
+import { printable } from '../../shared/printable.js';
 import { addCommand } from './command.js';
 import { userName } from './user-name.js';
 

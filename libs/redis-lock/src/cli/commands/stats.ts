@@ -5,7 +5,7 @@ import { noLocksText } from '../locks/prefix-text.js';
 import { Tally, type Longest, type Statistics, type Sum } from '../locks/statistics.js';
 import { durationText } from '../output/duration-text.js';
 import type { Output } from '../output/output.js';
-import { printable } from '../output/printable.js';
+import { printable } from '../../shared/printable.js';
 import { tableText, type Column } from '../output/table.js';
 import { addCommand } from './command.js';
 import { parsePositiveInteger } from './parse-positive-integer.js';

@@ -10,7 +10,7 @@ import { underPrefix } from '../locks/prefix-text.js';
 import { clockText, fromClockText } from '../output/clock-text.js';
 import { confirm, requireTerminal } from '../output/confirm.js';
 import { durationText } from '../output/duration-text.js';
-import { printable } from '../output/printable.js';
+import { printable } from '../../shared/printable.js';
 import { wrap } from '../output/wrap.js';
 import { listCommand } from '../tasks/task-command.js';
 import { nodeText, pauseText, rerunText, summaryText, tickText } from '../tasks/task-text.js';

@@ -6,7 +6,7 @@ import { withClient } from '../connection/client.js';
 import { EXIT, UsageError } from '../errors.js';
 import { underPrefix } from '../locks/prefix-text.js';
 import { durationText } from '../output/duration-text.js';
-import { printable } from '../output/printable.js';
+import { printable } from '../../shared/printable.js';
 import { tasksText, taskText } from '../tasks/task-text.js';
 import { addCommand } from './command.js';
 import { addPause, addRemove, addResume, addRun } from './task-actions.js';

@@ -7,7 +7,7 @@ import { describeFailure, EXIT, UsageError } from '../errors.js';
 import { ageOf, LOCK_COLUMNS } from '../locks/lock-columns.js';
 import { noLocksText } from '../locks/prefix-text.js';
 import type { Output } from '../output/output.js';
-import { printable } from '../output/printable.js';
+import { printable } from '../../shared/printable.js';
 import { Screen } from '../output/screen.js';
 import { tableText } from '../output/table.js';
 import { addCommand } from './command.js';

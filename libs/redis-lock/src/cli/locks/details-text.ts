@@ -4,7 +4,7 @@ import type { Target } from '../connection/target.js';
 import { clockText } from '../output/clock-text.js';
 import { durationText } from '../output/duration-text.js';
 import type { Output } from '../output/output.js';
-import { printable } from '../output/printable.js';
+import { printable } from '../../shared/printable.js';
 import { tableWithFullLastColumn, type Column } from '../output/table.js';
 import { kindText, processText } from './lock-columns.js';
 import { freeText } from './prefix-text.js';

@@ -1,7 +1,7 @@
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import type { LockHolding } from '../../shared/lock-members.js';
 import { durationText } from '../output/duration-text.js';
-import { printable } from '../output/printable.js';
+import { printable } from '../../shared/printable.js';
 import type { Column } from '../output/table.js';
 
 /** Names a member's process as `<host>:<pid>`, or returns the whole member if it has a foreign format. */

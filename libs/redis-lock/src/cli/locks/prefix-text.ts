@@ -1,4 +1,4 @@
-import { printable } from '../output/printable.js';
+import { printable } from '../../shared/printable.js';
 
 /**
  * Names the prefix under which nothing was found: with a wrong one, every lock seems to be free. It needs no escaping,

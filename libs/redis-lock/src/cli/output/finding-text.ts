@@ -1,7 +1,7 @@
 import type { Finding } from '../doctor/run-checks.js';
 import type { Status } from '../doctor/check.js';
 import type { Colors, Output } from './output.js';
-import { printable } from './printable.js';
+import { printable } from '../../shared/printable.js';
 import { wrap } from './wrap.js';
 
 const COLORS: Readonly<Record<Status, keyof Colors & ('green' | 'yellow' | 'red' | 'dim')>> = {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { printable, printableJson } from './printable.js';
+import { printable } from '../../shared/printable.js';
+import { printableJson } from './printable.js';
 
 describe('A text for the terminal', () => {
   test.each([

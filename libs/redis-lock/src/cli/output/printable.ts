@@ -1,7 +1,5 @@
 import { CONTROL_CHARACTERS } from '../../shared/printable.js';
 
-export { printable } from '../../shared/printable.js';
-
 /** Serializes a value as one line of JSON that is safe for a terminal and parses back to the same value. */
 export function printableJson(value: unknown): string {
   return JSON.stringify(value).replace(

@@ -1,5 +1,5 @@
 import { CONNECTION_FLAGS } from '../connection/flags.js';
-import { printable } from '../output/printable.js';
+import { printable } from '../../shared/printable.js';
 
 /** A command for one task, quoted for a shell. */
 export function taskCommand(action: string, name: string, given: object, ...args: string[]): string {

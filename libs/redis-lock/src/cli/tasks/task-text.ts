@@ -4,7 +4,7 @@ import type { Invocation } from '../commands/command.js';
 import { processText } from '../locks/lock-columns.js';
 import { clockText } from '../output/clock-text.js';
 import { durationText } from '../output/duration-text.js';
-import { printable } from '../output/printable.js';
+import { printable } from '../../shared/printable.js';
 import { tableText, type Column } from '../output/table.js';
 import { taskCommand } from './task-command.js';
 

@@ -1,10 +1,9 @@
 import { UNSEEN, clientOf } from '../../../store/layout.js';
 import { inboxPrefix } from '../../../store/redis/physical-key.js';
-import { printable } from '../../output/printable.js';
 import { count, fail, pass, warn, type Check } from '../check.js';
 import { getKeyScan, type KeyScan } from '../probes/key-scan.js';
 import type { Server } from '../server.js';
-import { listFirst } from '../../../shared/printable.js';
+import { listFirst, printable } from '../../../shared/printable.js';
 
 /** How long a client that has just started waiting may take to subscribe, in ms. */
 const SUBSCRIBE_GRACE_MS = 1_000;
