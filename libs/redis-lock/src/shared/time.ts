@@ -37,3 +37,6 @@ export const time = {
   /** For names that must be unique. */
   randomBytes: (size: number): Buffer => randomBytes(size),
 };
+
+/** Resolves after `ms`. Unlike `time.pause`, it follows a test's fake timers. */
+export const sleep = (ms: number): Promise<void> => new Promise((resolve) => time.setTimeout(resolve, ms));

@@ -1,7 +1,7 @@
 import { backoffDelay } from '../../shared/backoff.js';
 import { elapsedSince, now, type Moment } from '../../shared/clock.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
-import { time } from '../../shared/time.js';
+import { sleep } from '../../shared/time.js';
 import { UNREACHABLE_FRACTION } from './command-timeout.js';
 
 /** How many command timeouts the retries may take in total. Detecting a dead connection takes two. */
@@ -78,8 +78,7 @@ export async function retry<T>(
     } catch (error) {
       const delayMs = await schedule.nextDelayMs(error, retries);
       if (delayMs === undefined) throw error;
-      // Unlike `time.pause`, this follows a test's fake timers.
-      await new Promise((resolve) => time.setTimeout(resolve, delayMs));
+      await sleep(delayMs);
       if (shouldRetry && !shouldRetry()) throw error;
     }
   }
