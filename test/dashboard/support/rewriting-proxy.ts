@@ -10,8 +10,6 @@ export interface RewritingProxyOptions {
   from?: string;
   /** What the app gets in place of `from`. @default '/' */
   to?: string;
-  /** Whether the app sees the browser's `Host` header. By default nginx replaces it too. */
-  keepHost?: boolean;
 }
 
 /** An HTTP proxy that serves an app under another path, without buffering. */
@@ -66,7 +64,7 @@ export class RewritingProxy {
     const before = headers['x-forwarded-for'];
     return {
       ...endToEnd(headers),
-      host: this.options.keepHost ? headers.host : new URL(this.options.target).host,
+      host: new URL(this.options.target).host,
       'x-forwarded-host': headers.host,
       'x-forwarded-proto': 'http',
       'x-forwarded-for': [before, socket.remoteAddress].filter(Boolean).join(', '),
