@@ -240,6 +240,8 @@ describe('@IdempotentHandler when the class is defined', () => {
       return Bad;
     });
     expect(error).toBeInstanceOf(LockArgumentError);
-    expect((error as Error).message).toMatch(/writes the response itself.*passthrough/);
+    expect((error as Error).message).toMatch(
+      /writes the response itself.*passthrough.*GraphQL resolver, use @Idempotent\./,
+    );
   });
 });

@@ -64,8 +64,8 @@ export function IdempotentHandler(scope: IdempotencyScope, options: IdempotentHa
     }: IdempotentHandlerOptions = checkIdempotentOptions(options, where, ['required']);
     if (typeof required !== 'boolean') throwInvalidOption('required', required, 'true or false', where);
     if (writesOwnResponse(target.constructor as Type, name)) {
-      const what = 'the handler writes the response itself, so it cannot be stored; use @Res({ passthrough: true })';
-      throw new LockArgumentError(`${where}: ${what}.`, where);
+      const what = "a route that writes the response itself can't be replayed; use @Res({ passthrough: true })";
+      throw new LockArgumentError(`${where}: ${what}. Outside HTTP, as on a GraphQL resolver, use @Idempotent.`, where);
     }
     // This default overrides the `wait` of the class: a client that repeats a request gets its 409 at once.
     const lockOptions = { ...checked, wait: checked.wait ?? 0 };
