@@ -23,4 +23,4 @@ jobs:
           cache: npm
       - uses: ./.github/actions/long-suite
       - run: echo "PROPERTY_SEED=$SRANDOM" | tee -a "$GITHUB_ENV"
-      - run: sudo --preserve-env=CI,PROPERTY_SEED env "PATH=$PATH" .ci/run --full
+      - run: sudo --preserve-env=CI,PROPERTY_SEED env "PATH=$PATH" .ci/run --full --no-skips

@@ -13,7 +13,7 @@ const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 const supported = (major === 20 && minor >= 19) || (major === 22 && minor >= 12) || major > 22;
 
 try {
-  if (!supported) throw new Error(`Node 20.19 or later, or 22.12 or later is needed; this is ${process.version}`);
+  if (!supported) throw new Error(`You need Node 20 from 20.19, or 22.12 or later; this is ${process.version}`);
   await oneAtATime(async () => {
     await together(setUpPackages(), ...(process.argv.includes('--no-servers') ? [] : [setUpServers()]));
     await together(
