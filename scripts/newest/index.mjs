@@ -6,10 +6,19 @@ import { CheckoutCopy } from '../lib/checkout-copy.mjs';
 import { lineOf } from '../lib/counts.mjs';
 
 const CONNECTION_SPECS = ['private-members', 'sentinel', 'cluster', 'failover'];
+const FRAMEWORK_SPECS = [
+  'entry-points/grpc',
+  'test/nest/guest',
+  'nest/http/interceptors',
+  'nest/handlers/other-interceptors',
+  'nest/handlers/request-endings',
+  'nest/idempotent/responses',
+  'transactions/nesting',
+];
 
 const STEPS = [
   ['npm', 'test'],
-  ['npm', 'test', '--', ...CONNECTION_SPECS, 'entry-points/grpc', 'test/nest/guest'],
+  ['npm', 'test', '--', ...CONNECTION_SPECS, ...FRAMEWORK_SPECS],
   ['env', 'TEST_IOREDIS=5', 'npm', 'test', '--', ...CONNECTION_SPECS],
   // The newest Nest of each major version, and the newest compatible tracers and Bun.
   ['npm', 'run', 'matrix', '--', '--latest', '--only', 'newcomer-nest10,newcomer-nest11,newcomer-nest12,tracing,bun'],
