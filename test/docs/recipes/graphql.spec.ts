@@ -1,0 +1,109 @@
+import { PassThrough } from 'node:stream';
+import { describe, expect, jest, test } from '@jest/globals';
+import { ApolloDriver } from '@nestjs/apollo';
+import { ConflictException, NotFoundException, type Type } from '@nestjs/common';
+import { GraphQLModule, Query, Resolver } from '@nestjs/graphql';
+import { MercuriusDriver } from '@nestjs/mercurius';
+import { createClient } from 'graphql-ws';
+import { makeLost } from 'nestjs-redis-lock/testing';
+import { WebSocket } from 'ws';
+import { locksOf, NestFixture } from '../../nest/support/nest-fixture.js';
+import { describeWithRedis } from '../../support/redis.js';
+import { deferred, waitFor } from '../../support/wait-for.js';
+import { importRecipe } from './recipe.js';
+
+const PAGE = 'docs/graphql.md';
+
+const syncOrder = jest.fn<() => Promise<string>>();
+const subscribe = jest.fn<() => Promise<AsyncIterable<unknown>>>();
+const { Orders } = await importRecipe<{ Orders: Type }>(PAGE, 'class Orders', { given: { syncOrder, subscribe } });
+
+/** A schema needs a query. */
+@Resolver()
+class Status {
+  @Query(() => Boolean)
+  isUp(): boolean {
+    return true;
+  }
+}
+
+describeWithRedis('The GraphQL recipes', () => {
+  const fixture = NestFixture.use();
+
+  describe.each([
+    ['Apollo', ApolloDriver, 'express'],
+    ['Mercurius', MercuriusDriver, 'fastify'],
+  ] as const)('on %s', (name, driver, platform) => {
+    async function startNode() {
+      const recipe = await importRecipe<{ options: object; lockOptions?: object }>(PAGE, `${name}DriverConfig`);
+      const server = await fixture.server({
+        platform,
+        lock: recipe.lockOptions ?? {},
+        imports: [GraphQLModule.forRoot({ driver, autoSchemaFile: true, ...recipe.options })],
+        providers: [Orders, Status],
+      });
+      const url = `${server.url.replace('http', 'ws')}/graphql`;
+      const client = createClient({ url, webSocketImpl: WebSocket, retryAttempts: 0 });
+      fixture.closeLater(() => client.dispose());
+      return {
+        locks: locksOf(server.app),
+        post: async (query = 'mutation { sync(id: "7") }') => (await server.post('/graphql', { query })).json,
+        watch: () => client.iterate({ query: 'subscription { changes(id: "7") }' }),
+      };
+    }
+
+    test('refuse a concurrent mutation on another node with LOCK_BUSY', async () => {
+      const [one, other] = [await startNode(), await startNode()];
+      const work = deferred<string>();
+      syncOrder.mockReturnValue(work.promise);
+      const first = one.post();
+      await waitFor(async () => fixture.isLocked('order:7'));
+      expect(await other.post()).toMatchObject({
+        errors: [{ message: 'System busy, please try later', extensions: { code: 'LOCK_BUSY' } }],
+      });
+      work.resolve('synced');
+      expect(await first).toEqual({ data: { sync: 'synced' } });
+      expect(await other.post()).toEqual({ data: { sync: 'synced' } });
+    });
+
+    test("mask a mutation's lost lock, invalid key and unexpected error", async () => {
+      const { locks, post } = await startNode();
+      syncOrder.mockImplementationOnce(async () => makeLost(locks, 'order:7').then(() => 'synced'));
+      syncOrder.mockRejectedValueOnce(new Error('No table for order:7'));
+      for (const response of [await post(), await post(), await post('mutation { sync(id: "") }')]) {
+        expect(response).toMatchObject({ errors: [{ message: 'Failed' }] });
+        expect(JSON.stringify(response)).not.toContain('order:');
+      }
+    });
+
+    test("keep the app's 404 and 409, and the error for an invalid query", async () => {
+      const { post } = await startNode();
+      for (const error of [new NotFoundException('No such order'), new ConflictException('Already shipped')]) {
+        syncOrder.mockRejectedValueOnce(error);
+        expect(await post()).toMatchObject({ errors: [{ message: error.message }] });
+      }
+      expect(await post('{ typo }')).toMatchObject({ errors: [{ message: expect.stringContaining('typo') }] });
+    });
+
+    test('admit one subscriber across nodes, and mask its lost lock', async () => {
+      const [one, other] = [await startNode(), await startNode()];
+      const events = new PassThrough({ objectMode: true });
+      subscribe.mockResolvedValue(events);
+      const changes = one.watch();
+      events.write({ changes: 'paid' });
+      expect((await changes.next()).value).toEqual({ data: { changes: 'paid' } });
+      expect(await nextText(other.watch())).toContain('LOCK_TIMEOUT');
+
+      await makeLost(one.locks, 'watcher:7');
+      events.end();
+      const text = await nextText(changes);
+      expect(text).toContain('Failed');
+      expect(text).not.toContain('watcher:');
+    });
+  });
+});
+
+/** What a subscriber gets next: a result, errors, or the reason for a closed socket. */
+async function nextText(subscription: AsyncIterator<unknown>): Promise<string> {
+  return JSON.stringify(await subscription.next().catch((error: { reason?: string }) => error.reason ?? error));
+}
