@@ -72,7 +72,7 @@ export const PAGE_ROWS = [
     'idempotent-fastify',
     CPU,
   ],
-  ['The same with 10 kB each way', '同上，请求和响应各 10 kB', 'idempotent-10kb', CPU],
+  ['The same on Fastify, with 10 kB each way', '同上，Fastify，请求和响应各 10 kB', 'idempotent-10kb', CPU],
   [
     'Locks/s: 64 callers, a semaphore each',
     '每秒加锁：64 个调用者，各用一个信号量',

@@ -8,9 +8,6 @@ const MANUAL = ['docs/benchmark.md', 'docs/zh/benchmark.md'];
 const PAGES = [...MANUAL, 'README.md', 'README.zh.md'];
 const TABLE = /^\|.*(?:\n\|.*)+/gm;
 
-/** @type {Record<string, string>} */
-const STAND_INS = { redlock: '@sesamecare-oss/redlock' };
-
 /**
  * Replaces the figures and the hardware in the manual and the README. Their text stays.
  *
@@ -77,7 +74,7 @@ function filled(table, results) {
     const [, , work, figure, instead] = PAGE_ROWS.find((row) => row.slice(0, 2).includes(label)) ?? [];
     if (!results.has(work)) return line;
     const cells = columns.map((column) => {
-      const name = instead ? instead[column] : (STAND_INS[column] ?? column);
+      const name = instead ? instead[column] : column;
       const figures = results.get(work).find(({ competitor }) => competitor === name)?.figures ?? {};
       if (figures[figure] === undefined) return '–';
       // A wait that lasted for the whole test would have gone on.

@@ -60,23 +60,12 @@ describe('code blocks', () => {
 });
 
 describe('the comparison in README.md', () => {
-  const measured = {
-    'nestjs-redis-lock': 'nestjs-redis-lock',
-    redlock: '@sesamecare-oss/redlock',
-    'redis-semaphore': 'redis-semaphore',
-    'redlock-universal': 'redlock-universal',
-    '@verrou/core': '@verrou/core',
-  };
   const { head, rows } = table(section('README.md', 'How it compares'));
 
   it('has the figures of the benchmark', () => {
     const compared = rows.filter(([label = '']) => /^(Locks|Requests)\/s|, ms/.test(label));
-    const shown = compared.map((cells) =>
-      Object.keys(measured).map((library) => cells[head.indexOf(library)]?.replaceAll('**', '')),
-    );
-    expect(shown).toEqual(
-      compared.map(([label]) => Object.values(measured).map((name) => benchmarkFigure(label, name))),
-    );
+    const shown = compared.map((cells) => cells.slice(1).map((cell) => cell.replaceAll('**', '')));
+    expect(shown).toEqual(compared.map(([label]) => head.slice(1).map((name) => benchmarkFigure(label, name))));
     expect(shown).not.toEqual([]);
   });
 });
