@@ -42,8 +42,8 @@ const MUTANTS: [fault: string, patch: Patch, violation: RegExp][] = [
     before('const holder = hold ?? this.grantNext(key, member);', 'this.queues.drop(key, member);'),
     /: (liveness|fairness): /,
   ],
-  ['sends no grants', { find: 'this.inboxes.notify({ key, member, token });', put: '' }, /nobody holds a lock/],
-  ['releases nothing', onRelease("return { status: 'released' };"), /: (liveness|left behind): /],
+  ['sends no grants', { find: 'this.inboxes.notify({ key, member, token });', put: '' }, /: free key: /],
+  ['releases nothing', onRelease("return { status: 'released' };"), /: (free key|liveness|left behind): /],
   [
     'leaves a queue behind',
     onRelease(
@@ -77,7 +77,7 @@ const MUTANTS: [fault: string, patch: Patch, violation: RegExp][] = [
   [
     'keeps callers that leave the queue of a shared lock',
     onRelease("if (share && token === undefined) return { status: 'lost' };"),
-    /: (liveness|left behind): /,
+    /: (free key|liveness|left behind): /,
   ],
 ];
 
