@@ -5,13 +5,14 @@ import { EVENT } from './events.mjs';
  * @typedef {import('./callers.mjs').Caller} Caller
  * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
  *
- * @typedef {object} Entry a caller's entry into a shared hold; times are in ms of true time
+ * @typedef {object} Entry a caller's entry into a shared hold; times are in its `steps`
  * @property {number} askedAt
  * @property {number} enteredAt Infinity until the caller knows that it's in
  *
  * @typedef {object} SharedHold
  * @property {number} ttl
  * @property {Entry[]} entries
+ * @property {number} steps orders the entries, since in memory several can happen at the same instant
  */
 
 /**
@@ -21,7 +22,7 @@ import { EVENT } from './events.mjs';
  * @param {import('./operations.mjs').Request} request
  */
 export async function share(caller, { key, ttl, options }) {
-  await enter(caller, { ttl, entries: [] }, caller.client.acquire(key, options));
+  await enter(caller, { ttl, entries: [], steps: 0 }, caller.client.acquire(key, options));
 }
 
 /**
@@ -34,10 +35,10 @@ export async function share(caller, { key, ttl, options }) {
 async function enter(caller, shared, entering) {
   const { world } = caller;
   const isGuest = shared.entries.length > 0;
-  const entry = { askedAt: world.scheduler.now, enteredAt: Infinity };
+  const entry = { askedAt: ++shared.steps, enteredAt: Infinity };
   shared.entries.push(entry);
   const lock = await entering;
-  entry.enteredAt = world.scheduler.now;
+  entry.enteredAt = ++shared.steps;
   let keeps = false;
   await caller.criticalSection(lock, isGuest ? ENTERED : ALONE, async () => {
     // There may be no node to invite: all can exit before the next one starts.
@@ -71,7 +72,7 @@ async function releaseWithKeep({ world, name }, lock, own, { entries }) {
   const { key, fencingToken, remaining } = lock;
   const heldUntil = scheduler.now + remaining;
   const hasJoined = entries.some(
-    (other) => other !== own && other.askedAt >= own.enteredAt && other.enteredAt < Infinity,
+    (other) => other !== own && other.askedAt > own.enteredAt && other.enteredAt < Infinity,
   );
   const outcome = await lock.release();
   world.note(EVENT.keep, () => `${name} releases "${key}" with keep: ${outcome}`);
