@@ -159,7 +159,7 @@ export interface ReleaseCommand {
    * the owner and says so in the reply. Not used with shares.
    */
   readonly successor?: Successor | undefined;
-  /** @internal Set if the release has succeeded before, so that it needn't reach every server. */
+  /** @internal Set if the release is repeated only to wake waiters, so it needn't reach every server. */
   readonly isRepeat?: boolean;
 }
 
