@@ -12,4 +12,5 @@ export const RELEASES: readonly string[] = [
   '6df39a9a7e4535158b4a3595be4bf840d086cc68',
   'fcdc45bcc5f4d2d331f8783cd903acc855335d41',
   'f2109c254f71bd8a1541115297ca5864e78b70d8',
+  'b704b043c049a89b09125590991b7a867f1db541',
 ];
