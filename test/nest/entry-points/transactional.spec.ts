@@ -39,7 +39,7 @@ class Stock {
 
   constructor(private readonly dataSource: DataSource) {}
 
-  @Locked('stock:<0>', { wait: '50s' })
+  @Locked('stock:<id>', { wait: '50s' })
   @Transactional()
   @Stop
   async lockOutside(id: number): Promise<number> {
@@ -53,7 +53,7 @@ class Stock {
     return this.readThenWrite(id);
   }
 
-  @Locked('stock:<0>', { wait: '50s' })
+  @Locked('stock:<id>', { wait: '50s' })
   @Transactional()
   async failing(id: number): Promise<never> {
     await this.readThenWrite(id);

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
-import { currentLock, Locked, LockArgumentError, lockKey } from 'nestjs-redis-lock';
+import { currentLock, Idempotent, Locked, LockArgumentError, lockKey } from 'nestjs-redis-lock';
 import { rejection, thrownBy } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
@@ -21,6 +21,13 @@ const Traced: MethodDecorator = (_target, _name, descriptor: PropertyDescriptor)
   const method = descriptor.value as (...args: unknown[]) => unknown;
   descriptor.value = function (this: unknown, ...args: unknown[]): unknown {
     return method.apply(this, args);
+  };
+};
+
+const WithManager: MethodDecorator = (_target, _name, descriptor: PropertyDescriptor) => {
+  const method = descriptor.value as (...args: unknown[]) => unknown;
+  descriptor.value = function (this: unknown, ...args: unknown[]): unknown {
+    return method.call(this, {}, ...args);
   };
 };
 
@@ -71,6 +78,14 @@ class Orders extends BaseOrders {
   @Traced
   async hidden(id: number): Promise<string> {
     return heldKey(id);
+  }
+
+  @Locked('user:<user.id>')
+  @Traced
+  @Idempotent('order:<id>')
+  @Traced
+  async stacked({ id, user }: Order): Promise<string> {
+    return `${currentLock(`user:${user.id}`).key} ${heldKey(id)}`;
   }
 
   @Traced
@@ -128,6 +143,24 @@ describeWithRedis('The key of @Locked', () => {
     await fixture.expectNothingLocked();
   });
 
+  test('reads a destructured name above wrappers, as @Idempotent does', async () => {
+    const orders = (await fixture.module({ providers: [Orders] })).get(Orders);
+    expect(await orders.stacked(order)).toBe('user:1 order:7');
+  });
+
+  test('reads a name above a wrapper if it is applied by hand to a method that is locked already', async () => {
+    class Stock {
+      @Locked('stock')
+      async take(id: number): Promise<string> {
+        return currentLock(`item:${id}`).key;
+      }
+    }
+    const descriptor = Object.getOwnPropertyDescriptor(Stock.prototype, 'take');
+    const decorators = [Locked('item:<id>') as MethodDecorator, Traced];
+    Object.defineProperty(Stock.prototype, 'take', Reflect.decorate(decorators, Stock.prototype, 'take', descriptor));
+    expect(await (await fixture.module({ providers: [Stock] })).get(Stock).take(7)).toBe('item:7');
+  });
+
   test('reads a parameter name although the method uses import.meta', async () => {
     @Injectable()
     class Templates {
@@ -151,13 +184,13 @@ describeWithRedis('The key of @Locked', () => {
 
   test.each<[string, string, (key: string) => unknown]>([
     [
-      'a destructured name',
+      'a renamed property',
       'order:<id>',
       (key) => {
         class Destructured {
           @Locked(key)
-          async buy({ id }: Order): Promise<number> {
-            return id;
+          async buy({ id: orderId }: Order): Promise<number> {
+            return orderId;
           }
         }
         return Destructured;
@@ -177,13 +210,13 @@ describeWithRedis('The key of @Locked', () => {
       },
     ],
     [
-      'a name that a decorator below hides',
+      'a name above a decorator that inserts an argument',
       'order:<id>',
       (key) => {
         class Hidden {
           @Locked(key)
-          @Traced
-          async buy(id: number): Promise<number> {
+          @WithManager
+          async buy(_manager: object, id: number): Promise<number> {
             return id;
           }
         }

@@ -1,4 +1,4 @@
-import type { Parameter } from './parse-parameters.js';
+import { isPosition, type Parameter } from './parse-parameters.js';
 
 /** What bundlers and compilers append to a name that another scope uses: `id2`, `id$1`, `id_1`. */
 const SUFFIX = /^[$_]?\d+$/;
@@ -10,7 +10,7 @@ const SUFFIX = /^[$_]?\d+$/;
 export function positionalTemplate(template: string, parameters: readonly Parameter[]): string | undefined {
   let isUnambiguous = true;
   const rewritten = template.replace(/<<|<([^.?:>]+)/g, (text, root: string | undefined) => {
-    if (root === undefined || /^\d+$/.test(root)) return text;
+    if (root === undefined || isPosition(root)) return text;
     const [match, other] = parameters.filter(
       ({ name }) => name === root || (name?.startsWith(root) && SUFFIX.test(name.slice(root.length))),
     );

@@ -1,0 +1,128 @@
+import { runInThisContext } from 'node:vm';
+import { describe, expect, test } from '@jest/globals';
+import type { LockWarning } from '../../shared/warnings.js';
+import type { Method } from './decorated-method.js';
+import { compileMethodKey, type MethodKey } from './method-key.js';
+
+// Sources are strings, so that no compiler rewrites them.
+const withRest = (body: string) => `function (...args) { ${body} }`;
+const FORWARD = 'return m.apply(this, args);';
+
+function compile(key: MethodKey, parameters: string, wrapper = withRest(FORWARD), warnings: LockWarning[] = []) {
+  const declared = runInThisContext(`(function (${parameters}) {})`) as Method;
+  const original = (runInThisContext(`(m) => ${wrapper}`) as (method: Method) => Method)(declared);
+  const keyOf = compileMethodKey(key, { original, declared, where: '@Locked on Shop.buy' }, warnings);
+  return (...args: unknown[]) => String(keyOf(args));
+}
+
+describe('a template above the wrapper of another decorator', () => {
+  test.each([
+    'new Proxy(m, {})',
+    'function () { return m.apply(this, arguments); }',
+    'async function (...$) { return await span(() => m.apply(this, $)); }',
+    'function () { var a = []; for (var i = 0; i < arguments.length; i++) { a[i] = arguments[i]; } return m.apply(this, a); }',
+    'function () { for (var n = arguments.length, a = new Array(n), i = 0; i < n; i++) a[i] = arguments[i]; return m.apply(this, a); }',
+    ...[
+      FORWARD,
+      'return Reflect.apply(m, this, args);',
+      'return m.call(this, ...args);',
+      'return run(m.bind(this, ...args));',
+      `return toAsync(function* () { ${FORWARD} }).call(this);`,
+      `/* args.shift() */ note('args = 1', { args: 1 }); ${FORWARD}`,
+      `const [first] = args; note(args[0].id, args.length, args.join()); ${FORWARD}`,
+      `const options = optionsOf(...args); ${FORWARD}`,
+      `logger.debug({ args }, \`\${args}\`, JSON.stringify(args), ...args); ${FORWARD}`,
+    ].map(withRest),
+  ])('names the declared parameters: %s', (wrapper) => {
+    expect(compile('order:<userId>:<voucherId>', 'userId, voucherId', wrapper)(7, 9)).toBe('order:7:9');
+  });
+
+  test.each([
+    'm.bind(undefined, {})',
+    'function (first, ...args) { return m.apply(this, args); }',
+    'function (first) { first = 1; return m.apply(this, arguments); }',
+    'function () { return transaction(function () { return m.apply(this, arguments); }); }',
+    'function () { var a = []; for (var i = 1; i < arguments.length; i++) a[i - 1] = arguments[i]; return m.apply(this, a); }',
+    ...[
+      'return helper(...args); /* m.apply(this, args) */',
+      'return retry(m, this, args);',
+      'return m.call(this, tx, ...args);',
+      'return m.call(this, ...args, tx);',
+      'return m.call(this, args);',
+      'return m.apply(this, args.slice(1));',
+      'hook.apply(this, args); return m.call(this, args[0].data);',
+      'hook.apply(this, args); return m(tx, ...args);',
+      `return transaction((...args) => { ${FORWARD} });`,
+      `{ const args = []; ${FORWARD} }`,
+      `args = [tx]; ${FORWARD}`,
+      `args.unshift(tx); ${FORWARD}`,
+      `args.reverse(); ${FORWARD}`,
+      `args[index] ??= tenant; ${FORWARD}`,
+      `args[0].id = 1; ${FORWARD}`,
+      `args[0]++; ${FORWARD}`,
+      `delete args[0]; ${FORWARD}`,
+      `[args[0], args[1]] = [args[1], args[0]]; ${FORWARD}`,
+      `const alias = args; alias.shift(); ${FORWARD}`,
+      `inject(args); ${FORWARD}`,
+      `hooks.before({ args }); ${FORWARD}`,
+    ].map(withRest),
+  ])('refuses them, and still takes positions: %s', (wrapper) => {
+    expect(() => compile('<userId>', 'userId', wrapper)).toThrow(
+      /no parameter "userId".*Put a decorator that changes arguments above/,
+    );
+    expect(compile('order:<0>', 'userId', wrapper)(7)).toBe('order:7');
+  });
+
+  test.each<[MethodKey, string, unknown[], string]>([
+    ['<args.id>', '_, args', [{}, { id: 7 }], '7'],
+    ['<args>', 'args', [7], '7'],
+    ['<args.id>', '{ args }', [{ args: { id: 7 } }], '7'],
+    ['<0.id>:<args.tenant?>', 'args', [{ id: 7, tenant: 't' }], '7:t'],
+    ['<args.length>:<args.width>', 'args', [{ length: 7, width: 9 }], '7:9'],
+    [['<id>', '<args.0>'], 'id, args', [7, [9]], '7,9'],
+  ])("reads the method's own args in %j of (%s)", (key, parameters, args, expected) => {
+    expect(compile(key, parameters)(...args)).toBe(expected);
+  });
+
+  test.each<[string, string, unknown[], string]>([
+    ['<args.0>', 'id', [7], '7'],
+    ['<args.0.id>', 'args', [{ id: 7 }], '7'],
+    ['<args.length>', 'args', [{ length: 70 }], '1'],
+    ['<args.0.id>:<args.tenant?>', 'args', [{ id: 7, tenant: 't' }], '7:'],
+    ['<0.id>:<args.tenant?>', 'order', [{ id: 7, tenant: 't' }], '7:'],
+    ['<1>', 'args', [7, 9], '9'],
+  ])("reads the wrapper's arguments in %j of (%s)", (key, parameters, args, expected) => {
+    expect(compile(key, parameters)(...args)).toBe(expected);
+  });
+
+  test('lists the declared names after a typo', () => {
+    expect(() => compile('<usrId>', 'userId, voucherId')).toThrow('the method has (userId, voucherId)');
+  });
+});
+
+describe.each([
+  ['a plain method', 'm'],
+  ['a wrapped method', withRest(FORWARD)],
+])('a destructured parameter of %s', (_, wrapper) => {
+  test('lends the names of its properties', () => {
+    const keyOf = compile('<shop>:<orderId>:<buyer.id>', 'shop, { orderId, buyer } = {}', wrapper);
+    expect(keyOf('a', { orderId: 7, buyer: { id: 9 } })).toBe('a:7:9');
+    expect(() => keyOf('a', null)).toThrow('placeholder <orderId>');
+  });
+
+  test("doesn't hide a parameter with the name of a renamed property", () => {
+    expect(compile('<id>', '{ id: userId }, id', wrapper)({ id: 7 }, 9)).toBe('9');
+  });
+
+  test.each(['{ id: a }', '{ orderId: id }', '{ order: { id } }', '{ [id]: a }', '{ ...id }', '...{ id }', '[id]'])(
+    'has no <id> in (%s)',
+    (parameters) => expect(() => compile('<id>', parameters, wrapper)).toThrow('no parameter "id"'),
+  );
+
+  test('has its defaults in the advice', () => {
+    const warnings: LockWarning[] = [];
+    compile('stock:<id>:<shelf?>', "id, { shelf = 'main' }", wrapper, warnings);
+    const message = expect.stringContaining("lockKey`stock:${args[0]}:${args[1]?.shelf ?? 'main'}`");
+    expect(warnings).toEqual([{ code: 'DEFAULT_NOT_IN_KEY', message }]);
+  });
+});
