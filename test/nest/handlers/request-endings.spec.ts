@@ -87,6 +87,8 @@ describeWithRedis('The end of a request', () => {
       if (stage === leaveAt) await leave();
       // A release that is too early gets to Redis before this question, which takes the same connection.
       await setImmediate();
+      // Nothing waits for the body of a client that leaves, so the app may be closed by now.
+      if (leaveAt && stage === 'body') return;
       held[stage] = await server.locks.isLocked(KEY);
     };
     const canActivate = async (context: ExecutionContext) => {
