@@ -59,6 +59,59 @@ describe.each(BOTH)('a task with %j', (options) => {
   });
 });
 
+describe('a job that calls one task for each tenant', () => {
+  const served: string[] = [];
+  const DROPPED = expect.stringMatching(/TASK_CALL_DROPPED.*loop inside the task/);
+
+  /** Fires a job twice, an hour apart. */
+  async function fire(onTick: (guard: (name?: string) => (tenant: string) => Promise<unknown>) => Promise<unknown>) {
+    served.length = 0;
+    const locks = nodes.client(undefined, { warnings: 'throw' });
+    const work = async (tenant: string) => (tenant === 'broken' ? Promise.reject(new Error()) : served.push(tenant));
+    const job: CronJob = CronJob.from({
+      cronTime: '0 * * * *',
+      timeZone: 'UTC',
+      onTick: () => void onTick((name = 'bill') => locks.guard(name, work, { job: () => job })),
+      start: true,
+    });
+    await nodes.until(HOUR + MINUTE);
+    return [served.join(), nodes.warnings];
+  }
+
+  test.each(['one guard', 'a guard each'])('logs each skipped call, with %s', async (shape) => {
+    const outcome = await fire(async (guard) => {
+      const shared = shape === 'one guard' ? guard() : undefined;
+      for (const tenant of ['a', 'b']) await (shared ?? guard())(tenant);
+    });
+    expect(outcome).toEqual(['a,a', [DROPPED, DROPPED]]);
+  });
+
+  test('logs it if the first tenant has failed', async () => {
+    const outcome = await fire(async (guard) => guard()('broken').catch(async () => guard()('b')));
+    expect(outcome).toEqual(['', [DROPPED, DROPPED]]);
+  });
+
+  test.each([
+    [
+      ['a', 'b', 'c'],
+      [DROPPED, DROPPED],
+    ],
+    [['a', 'a'], []],
+  ])('tells the concurrent calls %j from a job that fires twice at once', async (tenants, warnings) => {
+    const [, logged] = await fire(async (guard) => Promise.all(tenants.map(guard())));
+    expect([served.length, logged]).toEqual([2, warnings]);
+  });
+
+  test('logs nothing if each has its own task, even if another node has run it', async () => {
+    const other = nodes.client().guard('c', () => undefined, { job: () => job });
+    const job: CronJob = CronJob.from({ cronTime: '0 * * * *', timeZone: 'UTC', onTick: other, start: true });
+    const outcome = await fire(async (guard) => {
+      for (const tenant of ['a', 'b', 'c']) await guard(tenant)(tenant);
+    });
+    expect(outcome).toEqual(['a,b,a,b', []]);
+  });
+});
+
 describe('a tick inherits no lock', () => {
   test.each(['cron job', 'interval'])('from the context in which its %s was started', async (kind) => {
     const locks = nodes.client();
@@ -97,6 +150,7 @@ describe('guard', () => {
     await guarded();
     await guarded();
     expect(codes()).toEqual(expected);
+    expect(nodes.warnings).toEqual(expected.map(() => expect.stringContaining('whatever their arguments')));
   });
 
   test('logs a job that throws when it is read, instead of ending the process', async () => {

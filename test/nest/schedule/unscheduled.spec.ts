@@ -51,7 +51,7 @@ describeWithRedis('@CronLocked', () => {
       await fixture.module({ imports: [ScheduleModule.forRoot(options)], providers: [Jobs] });
       expect(fixture.logs.of('warn')).toEqual([
         expect.stringMatching(
-          /^\[TASK_NOT_SCHEDULED\] @CronLocked on Jobs\.helper: .* Move @CronLocked to the scheduled method/,
+          /^\[TASK_NOT_SCHEDULED\] @CronLocked on Jobs\.helper: .* Move @CronLocked to the scheduled method.*whatever their arguments/,
         ),
         expect.stringMatching(/^\[TASK_NOT_SCHEDULED\] @CronLocked on Jobs\.timeout: @Timeout .* Set "minHold"/),
       ]);

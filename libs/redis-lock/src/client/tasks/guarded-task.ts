@@ -94,7 +94,8 @@ export function guardTask<Args extends unknown[], Result>(
       warnings.warn(
         'TASK_JOB_UNKNOWN',
         `${where} doesn't know its CronJob, so several nodes can run it for the same tick. Set the option "job", or ` +
-          '"every" for setInterval, or "minHold" if it has no schedule.',
+          '"every" for setInterval, or "minHold" if it has no schedule. During "minHold", further calls are skipped ' +
+          'whatever their arguments, so loop over tenants inside the task.',
       );
     }
   };
