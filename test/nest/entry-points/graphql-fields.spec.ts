@@ -1,0 +1,46 @@
+import { expect, test } from '@jest/globals';
+import { ApolloDriver } from '@nestjs/apollo';
+import { GraphQLModule, Query, ResolveField, Resolver } from '@nestjs/graphql';
+import { Locked, LockedHandler } from 'nestjs-redis-lock';
+import { describeWithRedis } from '../../support/redis.js';
+import { NestFixture } from '../support/nest-fixture.js';
+
+const typeDefs = 'type Order { total: Int } type Query { order: Order, total: Int }';
+const UNLOCKED = {
+  type: 'Order',
+  field: ResolveField('total'),
+  lock: LockedHandler('total') as MethodDecorator,
+  /** The `fieldResolverEnhancers` of each GraphQL module. */
+  modules: [undefined] as (('guards' | 'interceptors')[] | undefined)[],
+};
+
+describeWithRedis("The start of an app with a locked GraphQL field, and warnings: 'throw',", () => {
+  const fixture = NestFixture.use();
+
+  test.each<[number, string, Partial<typeof UNLOCKED>]>([
+    [1, 'without enhancers', {}],
+    [1, 'with only guards', { modules: [['guards']] }],
+    [0, 'with interceptors', { modules: [['interceptors']] }],
+    [0, 'if one of two modules has them', { modules: [undefined, ['interceptors']] }],
+    [0, 'without GraphQL, as in a worker', { modules: [] }],
+    [0, 'for a field of a root type', { type: 'Query' }],
+    [0, 'for a query', { field: Query('total') }],
+    [0, 'for @Locked', { lock: Locked('total') as MethodDecorator }],
+  ])('logs %i warnings %s', async (count, _, changes) => {
+    const { type, field, lock, modules } = { ...UNLOCKED, ...changes };
+    @Resolver(type)
+    class Orders {
+      @field
+      @lock
+      async total() {}
+    }
+    const imports = modules.map((fieldResolverEnhancers, at) =>
+      GraphQLModule.forRoot({ driver: ApolloDriver, path: `/${at}`, typeDefs, fieldResolverEnhancers }),
+    );
+    await fixture.server({ imports, providers: [Orders], lock: { warnings: 'throw' } });
+    const warning = expect.stringMatching(
+      /HANDLER_NOT_INTERCEPTED.*Orders\.total does nothing.*fieldResolverEnhancers/,
+    );
+    expect(fixture.logs.of('warn')).toEqual(Array(count).fill(warning));
+  });
+});
