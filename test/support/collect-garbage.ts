@@ -2,10 +2,15 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { jest } from '@jest/globals';
 
+/** Runs a full garbage collection at once. */
+export function gc(): void {
+  setFlagsFromString('--expose-gc');
+  (runInNewContext('gc') as () => void)();
+}
+
 /** Runs a full garbage collection, in a spec with fake timers. */
 export async function collectGarbage(): Promise<void> {
-  setFlagsFromString('--expose-gc');
   // A weak reference that has just been used is kept until the event loop turns.
   await jest.advanceTimersByTimeAsync(0);
-  (runInNewContext('gc') as () => void)();
+  gc();
 }
