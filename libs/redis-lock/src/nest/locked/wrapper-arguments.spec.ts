@@ -26,6 +26,7 @@ describe('a template above the wrapper of another decorator', () => {
       FORWARD,
       'return Reflect.apply(m, this, args);',
       'return m.call(this, ...args);',
+      'return m.bind(this)(...args);',
       'return run(m.bind(this, ...args));',
       `return toAsync(function* () { ${FORWARD} }).call(this);`,
       `/* args.shift() */ note('args = 1', { args: 1 }); ${FORWARD}`,
@@ -39,6 +40,7 @@ describe('a template above the wrapper of another decorator', () => {
 
   test.each([
     'm.bind(undefined, {})',
+    'function wrapped() { return _wrapped.apply(this, arguments); }',
     'function (first, ...args) { return m.apply(this, args); }',
     'function (first) { first = 1; return m.apply(this, arguments); }',
     'function () { return transaction(function () { return m.apply(this, arguments); }); }',
@@ -56,6 +58,9 @@ describe('a template above the wrapper of another decorator', () => {
       `{ const args = []; ${FORWARD} }`,
       `args = [tx]; ${FORWARD}`,
       `args.unshift(tx); ${FORWARD}`,
+      'hook.apply(this, args); return m.bind(this)(args[1], args[0]);',
+      'return m.bind(this, tx)(...args);',
+      `args.forEach((each, at, all) => (all[at] = each.trim())); ${FORWARD}`,
       `args.reverse(); ${FORWARD}`,
       `args[index] ??= tenant; ${FORWARD}`,
       `args[0].id = 1; ${FORWARD}`,
@@ -91,6 +96,8 @@ describe('a template above the wrapper of another decorator', () => {
     ['<args.0.id>:<args.tenant?>', 'args', [{ id: 7, tenant: 't' }], '7:'],
     ['<0.id>:<args.tenant?>', 'order', [{ id: 7, tenant: 't' }], '7:'],
     ['<1>', 'args', [7, 9], '9'],
+    ['<1>:<args.tenant?>', 'args', [{}, 9], '9:'],
+    ['<0.id>:', 'args', [{ id: 7, tenant: 't' }], '7:'],
   ])("reads the wrapper's arguments in %j of (%s)", (key, parameters, args, expected) => {
     expect(compile(key, parameters)(...args)).toBe(expected);
   });
