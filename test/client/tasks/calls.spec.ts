@@ -164,6 +164,11 @@ describe('guard', () => {
     expect([codes()[0], guarded]).toEqual(['TASK_FAILED', expect.any(Function)]);
   });
 
+  test('runs as the method of an object that only resembles a job', async () => {
+    const sync = { cronTime: '* * * * *', lastExecution: 1, run: nodes.client().guard('export', () => 'ran') };
+    expect(await sync.run()).toBe('ran');
+  });
+
   test('lets a task call itself', async () => {
     const page: (number: number) => Promise<unknown> = nodes
       .client()
