@@ -9,7 +9,7 @@ const typeDefs = 'type Order { total: Int } type Query { order: Order, total: In
 const UNLOCKED = {
   type: 'Order',
   field: ResolveField('total'),
-  lock: LockedHandler('total') as MethodDecorator,
+  lock: LockedHandler('total'),
   /** The `fieldResolverEnhancers` of each GraphQL module. */
   modules: [undefined] as (('guards' | 'interceptors')[] | undefined)[],
 };
