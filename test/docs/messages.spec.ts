@@ -21,11 +21,20 @@ const PLACES = [
   { title: 'Warnings in the log', inChinese: '日志中的警告' },
 ];
 
-/** The messages of a table. */
+/** The tables of a section. A second-level section includes its subsections. */
+function tables(page: string, title: string): ReturnType<typeof table>[] {
+  const text = readPage(page);
+  const chapter = text.split(/^(?=## )/mu).find((part) => part.startsWith(`## ${title}\n`));
+  const parts = chapter === undefined ? [sections(text).get(title) ?? ''] : [...sections(chapter).values()];
+  return parts.map((part) => table(part));
+}
+
+/** The messages of those tables. */
 function messages(page: string, title: string): string[] {
-  const { head, rows } = table(sections(readPage(page)).get(title) ?? '');
-  const column = Math.max(0, head.indexOf('Message'), head.indexOf('消息'));
-  return rows.map((cells) => cells[column] ?? '');
+  return tables(page, title).flatMap(({ head, rows }) => {
+    const column = Math.max(0, head.indexOf('Message'), head.indexOf('消息'));
+    return rows.map((cells) => cells[column] ?? '');
+  });
 }
 
 /** What a cell quotes: several messages, and each with parts left out. */
@@ -45,7 +54,7 @@ test.each([
   ['docs/errors.md', 'Warnings in the log', 'Never'],
   ['docs/zh/errors.md', '日志中的警告', '从不'],
 ])('%s lists every warning code, and whether it can throw', (page, title, never) => {
-  const { rows } = table(sections(readPage(page)).get(title) ?? '');
+  const rows = tables(page, title).flatMap((each) => each.rows);
   const listed = rows.map(([code = '', throws]) => [code.replaceAll('`', ''), throws === never]);
   expect(listed).toEqual(Object.entries(WARNING_CODES).map(([code, kind]) => [code, kind === 'notice']));
 });
