@@ -1,10 +1,11 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, jest, test } from '@jest/globals';
 import { ApolloDriver } from '@nestjs/apollo';
-import { ConflictException, NotFoundException, type Type } from '@nestjs/common';
+import { Catch, ConflictException, NotFoundException, type ExceptionFilter, type Type } from '@nestjs/common';
 import { GraphQLModule, Query, Resolver } from '@nestjs/graphql';
 import { MercuriusDriver } from '@nestjs/mercurius';
 import { createClient } from 'graphql-ws';
+import { LockGraphqlException, LockLostError } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { WebSocket } from 'ws';
 import { locksOf, NestFixture } from '../../nest/support/nest-fixture.js';
@@ -16,7 +17,13 @@ const PAGE = 'docs/graphql.md';
 
 const syncOrder = jest.fn<() => Promise<string>>();
 const subscribe = jest.fn<() => Promise<AsyncIterable<unknown>>>();
-const { Orders } = await importRecipe<{ Orders: Type }>(PAGE, 'class Orders', { given: { syncOrder, subscribe } });
+const { Orders } = await importRecipe<{ Orders: Type }>(PAGE, 'class Orders', { given: { syncOrder } });
+const { OrderChanges } = await importRecipe<{ OrderChanges: Type }>(PAGE, 'class OrderChanges', {
+  given: { subscribe },
+});
+const { http } = await importRecipe<{ http: object }>(PAGE, 'LOCK_LOST', {
+  replace: ['RedisLockModule.forRoot', 'export const { http } = '],
+});
 
 /** A schema needs a query. */
 @Resolver()
@@ -27,6 +34,13 @@ class Status {
   }
 }
 
+/** How an app differs from one that follows the whole page. */
+interface Setup {
+  hasFormatter?: boolean;
+  lock?: object;
+  filters?: ExceptionFilter[];
+}
+
 describeWithRedis('The GraphQL recipes', () => {
   const fixture = NestFixture.use();
 
@@ -34,13 +48,15 @@ describeWithRedis('The GraphQL recipes', () => {
     ['Apollo', ApolloDriver, 'express'],
     ['Mercurius', MercuriusDriver, 'fastify'],
   ] as const)('on %s', (name, driver, platform) => {
-    async function startNode() {
-      const recipe = await importRecipe<{ options: object; lockOptions?: object }>(PAGE, `${name}DriverConfig`);
+    async function startNode({ hasFormatter = true, lock = { http }, filters = [] }: Setup = {}) {
+      const { options } = await importRecipe<{ options: object }>(PAGE, `${name}DriverConfig`);
+      const chosen = Object.entries(options).filter(([option]) => hasFormatter || option.startsWith('subscription'));
       const server = await fixture.server({
         platform,
-        lock: recipe.lockOptions ?? {},
-        imports: [GraphQLModule.forRoot({ driver, autoSchemaFile: true, ...recipe.options })],
-        providers: [Orders, Status],
+        lock,
+        imports: [GraphQLModule.forRoot({ driver, autoSchemaFile: true, ...Object.fromEntries(chosen) })],
+        providers: [Orders, OrderChanges, Status],
+        configure: (app) => app.useGlobalFilters(...filters),
       });
       const url = `${server.url.replace('http', 'ws')}/graphql`;
       const client = createClient({ url, webSocketImpl: WebSocket, retryAttempts: 0 });
@@ -66,11 +82,37 @@ describeWithRedis('The GraphQL recipes', () => {
       expect(await other.post()).toEqual({ data: { sync: 'synced' } });
     });
 
-    test("mask a mutation's lost lock, invalid key and unexpected error", async () => {
-      const { locks, post } = await startNode();
+    /** Returns the response to a mutation that loses its lock. */
+    async function loseLock(setup: Setup): Promise<unknown> {
+      const { locks, post } = await startNode(setup);
       syncOrder.mockImplementationOnce(async () => makeLost(locks, 'order:7').then(() => 'synced'));
+      return post();
+    }
+
+    test('are needed, because a lost lock shows its key by default', async () => {
+      expect(JSON.stringify(await loseLock({ hasFormatter: false, lock: {} }))).toContain('order:7');
+    });
+
+    test.each([false, true])("mask a mutation's lost lock (with the formatter: %s)", async (hasFormatter) => {
+      const response = await loseLock({ hasFormatter });
+      expect(response).toMatchObject({ errors: [{ message: 'Lock failed', extensions: { code: 'LOCK_LOST' } }] });
+      expect(JSON.stringify(response)).not.toContain('order:');
+    });
+
+    test('give filters a LockGraphqlException in place of the LockLostError', async () => {
+      const [ofError, ofException] = [filterFor(LockLostError), filterFor(LockGraphqlException)];
+      await loseLock({ filters: [ofException, ofError] });
+      expect(ofError.caught).toEqual([]);
+      expect(ofException.caught.map(({ cause }) => cause)).toEqual([expect.any(LockLostError)]);
+
+      await loseLock({ filters: [ofError], lock: {} });
+      expect(ofError.caught).toHaveLength(1);
+    });
+
+    test("mask a mutation's invalid key and unexpected error", async () => {
+      const { post } = await startNode();
       syncOrder.mockRejectedValueOnce(new Error('No table for order:7'));
-      for (const response of [await post(), await post(), await post('mutation { sync(id: "") }')]) {
+      for (const response of [await post(), await post('mutation { sync(id: "") }')]) {
         expect(response).toMatchObject({ errors: [{ message: 'Failed' }] });
         expect(JSON.stringify(response)).not.toContain('order:');
       }
@@ -85,8 +127,8 @@ describeWithRedis('The GraphQL recipes', () => {
       expect(await post('{ typo }')).toMatchObject({ errors: [{ message: expect.stringContaining('typo') }] });
     });
 
-    test('admit one subscriber across nodes, and mask its lost lock', async () => {
-      const [one, other] = [await startNode(), await startNode()];
+    test.each([false, true])('admit one subscriber, and mask its lost lock (formatter: %s)', async (hasFormatter) => {
+      const [one, other] = [await startNode({ hasFormatter }), await startNode()];
       const events = new PassThrough({ objectMode: true });
       subscribe.mockResolvedValue(events);
       const changes = one.watch();
@@ -97,11 +139,25 @@ describeWithRedis('The GraphQL recipes', () => {
       await makeLost(one.locks, 'watcher:7');
       events.end();
       const text = await nextText(changes);
-      expect(text).toContain('Failed');
+      expect(text).toContain('Lock failed');
       expect(text).not.toContain('watcher:');
     });
   });
 });
+
+/** An exception filter that records what it catches. */
+function filterFor(type: Type<Error>): ExceptionFilter & { caught: Error[] } {
+  @Catch(type)
+  class Recorder {
+    readonly caught: Error[] = [];
+
+    catch(error: Error): Error {
+      this.caught.push(error);
+      return error;
+    }
+  }
+  return new Recorder();
+}
 
 /** What a subscriber gets next: a result, errors, or the reason for a closed socket. */
 async function nextText(subscription: AsyncIterator<unknown>): Promise<string> {
