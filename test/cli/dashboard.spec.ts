@@ -1,15 +1,16 @@
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { describe, expect, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { PageStream } from '../dashboard/support/page-stream.js';
 import { LockFixture } from '../support/lock-fixture.js';
+import { describeWithRedisServer } from '../support/redis.js';
 import { cli } from './support/cli.js';
 import { RunningProgram } from './support/running-program.js';
 
 const NOWHERE = 'redis://127.0.0.1:1';
 
-describe('The dashboard command', () => {
+describeWithRedisServer('The dashboard command', () => {
   const fixture = LockFixture.use();
 
   async function serve(

@@ -1,10 +1,11 @@
 import { hostname, userInfo } from 'node:os';
-import { describe, expect, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import type { TaskStatus } from 'nestjs-redis-lock';
 import { PageStream } from '../dashboard/support/page-stream.js';
 import { dailyTask } from '../support/daily-task.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
+import { describeWithRedisServer } from '../support/redis.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 import { cli, cliJson } from './support/cli.js';
 import { RunningProgram } from './support/running-program.js';
@@ -12,7 +13,7 @@ import { describeWithTerminal, Terminal } from './support/terminal.js';
 
 const HERE = `${hostname()}:${process.pid}`;
 
-describe('The tasks command', () => {
+describeWithRedisServer('The tasks command', () => {
   const fixture = LockFixture.use();
 
   const redis = (): string[] => ['--url', fixture.server.url, '--prefix', fixture.prefix];

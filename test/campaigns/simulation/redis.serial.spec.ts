@@ -21,7 +21,7 @@ import {
 } from '../../../libs/redis-lock/src/store/redis/scripts/shares/release.js';
 import { shareRenewScript } from '../../../libs/redis-lock/src/store/redis/scripts/shares/renew.js';
 import * as redlock from './redlock-scripts.js';
-import { describeWithRedis, newRedis, uniquePrefix } from '../../support/redis.js';
+import { describeWithRedisServer, newRedis, uniquePrefix } from '../../support/redis.js';
 import { batchScript } from '../../../libs/redis-lock/src/store/redis/scripts/batch.js';
 
 const MINUTE = 60_000;
@@ -106,7 +106,7 @@ class Steps {
   }
 }
 
-describeWithRedis('The simulated Redis', () => {
+describeWithRedisServer('The simulated Redis', () => {
   test.each(['plain', 'shared', 'redlock'] as const)(
     'returns the same replies and stores the same data as Redis: %s locks',
     async (kind) => {

@@ -18,7 +18,7 @@ import { runInBackground } from '../../../libs/redis-lock/src/shared/async-conte
 import { startRedis, type RedisServer } from '../../../scripts/lib/servers.mjs';
 import { LOGGERS } from '../../support/loggers.js';
 import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis, newRedis } from '../../support/redis.js';
+import { describeWithRedisServer, newRedis } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
@@ -37,7 +37,7 @@ class Sessions {
   async end(): Promise<void> {}
 }
 
-describeWithRedis('A log', () => {
+describeWithRedisServer('A log', () => {
   const fixture = NestFixture.use();
   const logger = { warn: (): void => undefined, apiKey: `key-${SECRET}` };
   let server: RedisServer;
