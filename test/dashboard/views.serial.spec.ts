@@ -6,7 +6,7 @@ import { Schedule } from '../../libs/redis-lock/src/client/tasks/data/schedule.j
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { documentedPermissions, makeUser } from '../support/acl.js';
 import { rejection } from '../support/outcomes.js';
-import { describeWithRedis } from '../support/redis.js';
+import { describeWithRedis, describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
@@ -49,16 +49,18 @@ describeWithRedis('The dashboard', () => {
       expect(await picture()).not.toBe(before);
     });
 
-    test('says that other processes cannot report if Redis refuses pub/sub', async () => {
-      const server = await fixture.ownRedis();
-      const rights = documentedPermissions(fixture.prefix).filter((right) => !right.startsWith('&'));
-      await makeUser([server], 'locks', [...rights, '+scan']);
-      const lock = { connection: { port: server.port, username: 'locks', password: 'secret' } };
-      const { url } = await fixture.server({ lock, imports: [dashboard()] });
-      const page = await openLocks(browser, `${url}/locks`);
-      expect(await textOf(page.locator('.banner'))).toContain('other processes can’t report to this page');
-      const chinese = await openLocks(browser, `${url}/locks`, { locale: 'zh-CN' });
-      expect(await textOf(chinese.locator('.banner'))).toContain('其他进程无法向本页报告');
+    describeWithRedisServer('on a private Redis', () => {
+      test('says that other processes cannot report if Redis refuses pub/sub', async () => {
+        const server = await fixture.ownRedis();
+        const rights = documentedPermissions(fixture.prefix).filter((right) => !right.startsWith('&'));
+        await makeUser([server], 'locks', [...rights, '+scan']);
+        const lock = { connection: { port: server.port, username: 'locks', password: 'secret' } };
+        const { url } = await fixture.server({ lock, imports: [dashboard()] });
+        const page = await openLocks(browser, `${url}/locks`);
+        expect(await textOf(page.locator('.banner'))).toContain('other processes can’t report to this page');
+        const chinese = await openLocks(browser, `${url}/locks`, { locale: 'zh-CN' });
+        expect(await textOf(chinese.locator('.banner'))).toContain('其他进程无法向本页报告');
+      });
     });
 
     test('lists the processes, with what they hold and wait for', async () => {

@@ -1,13 +1,17 @@
 import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
+import { findRedisServer } from '../../../scripts/lib/servers.mjs';
 import { describeIf } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { bareEnv, PROGRAM } from './cli.js';
 
 const hasScript = /util-linux/.test(spawnSync('script', ['--version'], { encoding: 'utf8' }).stdout ?? '');
 
-/** A `describe` whose tests run the program in a terminal. */
-export const describeWithTerminal = describeIf(hasScript, 'script of util-linux');
+/** A `describe` whose tests run the program in a terminal, on a private Redis. */
+export const describeWithTerminal = describeIf(
+  hasScript && findRedisServer() !== undefined,
+  hasScript ? 'redis-server' : 'script of util-linux',
+);
 
 const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 

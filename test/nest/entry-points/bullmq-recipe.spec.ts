@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 import { BullModule, getQueueToken, Processor } from '@nestjs/bullmq';
 import type { Queue } from 'bullmq';
 import { currentLock, Locked, type RedisLockModuleOptions } from 'nestjs-redis-lock';
-import { describeWithRedis, uniquePrefix } from '../../support/redis.js';
+import { describeWithRedis, describeWithRedisServer, uniquePrefix } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 import { OrdersProcessor } from './bullmq-recipe.js';
@@ -75,32 +75,34 @@ describeWithRedis('The BullMQ recipe, with a job that has one attempt', () => {
     expect(await job('completed')).toMatchObject(SETTLED);
   });
 
-  test("delays the job while the locks' Redis is down", async () => {
-    const redis = await fixture.ownRedis();
-    const { add, job } = await start(OrdersProcessor, { connection: redis.url, commandTimeout: '1s' });
-    await redis.kill();
-    await add();
-    expect((await job('delayed')).attemptsMade).toBe(0);
-    await redis.start();
-    expect(await job('completed')).toMatchObject(SETTLED);
-  });
+  describeWithRedisServer('on a private Redis', () => {
+    test("delays the job while the locks' Redis is down", async () => {
+      const redis = await fixture.ownRedis();
+      const { add, job } = await start(OrdersProcessor, { connection: redis.url, commandTimeout: '1s' });
+      await redis.kill();
+      await add();
+      expect((await job('delayed')).attemptsMade).toBe(0);
+      await redis.start();
+      expect(await job('completed')).toMatchObject(SETTLED);
+    });
 
-  test("does not use up the job's attempt if the Redis for both the queue and the locks hangs", async () => {
-    const redis = await fixture.ownRedis();
-    let calls = 0;
-    @Processor('orders')
-    class Hanging extends OrdersProcessor {
-      override async process(...args: Parameters<OrdersProcessor['process']>): Promise<string> {
-        if (calls++ === 0) redis.pause();
-        return super.process(...args);
+    test("does not use up the job's attempt if the Redis for both the queue and the locks hangs", async () => {
+      const redis = await fixture.ownRedis();
+      let calls = 0;
+      @Processor('orders')
+      class Hanging extends OrdersProcessor {
+        override async process(...args: Parameters<OrdersProcessor['process']>): Promise<string> {
+          if (calls++ === 0) redis.pause();
+          return super.process(...args);
+        }
       }
-    }
-    const lock = { connection: redis.url, commandTimeout: 1_000 };
-    const { locks, add, job } = await start(Hanging, lock, { host: '127.0.0.1', port: redis.port });
-    locks.events.on('refused', () => redis.resume());
-    await add();
-    expect(await job('completed')).toMatchObject(SETTLED);
-    expect(calls).toBeGreaterThan(1);
+      const lock = { connection: redis.url, commandTimeout: 1_000 };
+      const { locks, add, job } = await start(Hanging, lock, { host: '127.0.0.1', port: redis.port });
+      locks.events.on('refused', () => redis.resume());
+      await add();
+      expect(await job('completed')).toMatchObject(SETTLED);
+      expect(calls).toBeGreaterThan(1);
+    });
   });
 
   test('delays the job on a node that was drained', async () => {
