@@ -1,4 +1,4 @@
-import { afterEach, beforeAll, expect, jest, test } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { ModulesContainer } from '@nestjs/core';
 import { AppConfig } from '../../apps/flash-sale/src/config/app-config.js';
 import { Billing } from '../../apps/flash-sale/src/orders/billing.js';
@@ -6,10 +6,13 @@ import { PendingOrdersReport } from '../../apps/flash-sale/src/report/pending-or
 import { SeckillService } from '../../apps/flash-sale/src/seckill/seckill.service.js';
 import { StockService } from '../../apps/flash-sale/src/stock/stock.service.js';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
+import { emptyDatabase, type TestDatabase } from '../support/mariadb.js';
 import { describeWithMariadb } from '../support/redis.js';
 import { useNodes } from './support/use-nodes.js';
 
 describeWithMariadb('The example app', () => {
+  let fresh: TestDatabase | undefined;
+  afterAll(() => fresh?.stop());
   const { node } = useNodes(1);
   const databaseUrl = (): string => node(0).app.get(AppConfig).DATABASE_URL;
 
@@ -43,8 +46,8 @@ describeWithMariadb('The example app', () => {
   });
 
   test('creates its tables once when several nodes start at the same time', async () => {
-    await node(0).orders.query('CREATE DATABASE fresh');
-    const url = databaseUrl().replace(/\w+$/, 'fresh');
+    fresh = await emptyDatabase(databaseUrl());
+    const { url } = fresh;
     const nodes = await Promise.all([1, 2, 3].map(() => TestApp.start(url, `${node(0).prefix}:fresh`)));
     expect(await Promise.all(nodes.map((each) => each.orders.count()))).toEqual([0, 0, 0]);
     await Promise.all(nodes.map((each) => each.close()));

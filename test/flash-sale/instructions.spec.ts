@@ -9,7 +9,7 @@ import { Cleanup } from '../../scripts/lib/cleanup.mjs';
 import { createDatabase, type Database } from '../../scripts/lib/sale/database.mjs';
 import { startMariadb, startRedis } from '../../scripts/lib/servers.mjs';
 import { readPage } from '../docs/pages.js';
-import { describeWithMariadb, newRedis } from '../support/redis.js';
+import { describeWithMariadb, describeWithServers, newRedis } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { useNodes } from './support/use-nodes.js';
 
@@ -52,7 +52,7 @@ async function buildCopy(folder: string): Promise<void> {
   await shell('"$REPO"/node_modules/.bin/tsc --declaration >&2', folder);
 }
 
-describeWithMariadb("A new app with the modules that the example's page says to copy", () => {
+describeWithServers("A new app with the modules that the example's page says to copy", () => {
   const cleanup = new Cleanup();
   let database: Database;
   let redisUrl: string;

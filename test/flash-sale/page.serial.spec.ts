@@ -16,11 +16,11 @@ import { Nodes } from '../../scripts/lib/sale/nodes.mjs';
 import { startMariadb, startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
 import { waitFor } from '../support/wait-for.js';
 import { describeWithBrowser } from '../dashboard/support/browser.js';
-import { describeWithMariadb, newRedis } from '../support/redis.js';
+import { describeWithServers, newRedis } from '../support/redis.js';
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
-describeWithMariadb("The sale's page", () => {
+describeWithServers("The sale's page", () => {
   const cleanup = new Cleanup();
   let redis: RedisServer;
   let database: Database;

@@ -3,7 +3,7 @@ import { PendingOrdersReport } from '../../apps/flash-sale/src/report/pending-or
 import { SeckillService } from '../../apps/flash-sale/src/seckill/seckill.service.js';
 import { StockService } from '../../apps/flash-sale/src/stock/stock.service.js';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
-import { startMariadb, type MariadbServer } from '../../scripts/lib/servers.mjs';
+import { emptyDatabase, type TestDatabase } from '../support/mariadb.js';
 import { describeWithMariadb } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 
@@ -11,11 +11,11 @@ import { waitFor } from '../support/wait-for.js';
 const newerToken = 8e15;
 
 describeWithMariadb('A copy of the app without the subclasses in demo and compat', () => {
-  let mariadb: MariadbServer;
+  let mariadb: TestDatabase;
   let app: TestApp;
 
   beforeAll(async () => {
-    mariadb = await startMariadb();
+    mariadb = await emptyDatabase();
     app = await TestApp.start(mariadb.url, undefined, {}, [SeckillService, StockService, PendingOrdersReport]);
   });
 

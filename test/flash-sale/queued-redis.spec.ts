@@ -4,11 +4,11 @@ import { readConfig } from '../../apps/flash-sale/src/config/app-config.js';
 import { Gate } from '../../apps/flash-sale/src/queued/gate.js';
 import { SaleRedis } from '../../apps/flash-sale/src/queued/sale-redis.js';
 import { Network } from '../../scripts/lib/network.mjs';
-import { describeWithMariadb } from '../support/redis.js';
+import { describeWithServers } from '../support/redis.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 import { QueuedSale } from './support/queued-sale.js';
 
-describeWithMariadb('The queued route, when Redis fails,', () => {
+describeWithServers('The queued route, when Redis fails,', () => {
   const sale = QueuedSale.use();
   afterEach(() => void jest.restoreAllMocks());
 

@@ -6,14 +6,14 @@ import { OrderWorker } from '../../apps/flash-sale/src/queued/order.worker.js';
 import { ORDERS, type OrdersQueue } from '../../apps/flash-sale/src/queued/orders.queue.js';
 import { parseReservation } from '../../apps/flash-sale/src/queued/reservation.js';
 import { Reservations } from '../../apps/flash-sale/src/queued/reservations.js';
-import { describeWithMariadb } from '../support/redis.js';
+import { describeWithServers } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { QueuedSale } from './support/queued-sale.js';
 
 /** What Redis says of a key that doesn't expire. */
 const NEVER = -1;
 
-describeWithMariadb('the queued route', () => {
+describeWithServers('the queued route', () => {
   const sale = QueuedSale.use();
 
   test("accepts an order immediately, and persists it in a worker with the lock's fencing token", async () => {

@@ -1,11 +1,11 @@
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
-import { describeWithMariadb, uniquePrefix } from '../support/redis.js';
+import { describeWithMariadbServer, uniquePrefix } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { FIRST_RELEASE_DATABASE, SaleDatabase } from './support/sale-database.js';
 
-describeWithMariadb('Upgrading the example app', () => {
+describeWithMariadbServer('Upgrading the example app', () => {
   const newDatabase = SaleDatabase.use();
 
   describe('the migrations', () => {

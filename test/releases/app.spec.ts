@@ -3,8 +3,8 @@ import type { Redis } from 'ioredis';
 import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise';
 import { createLockClient } from 'nestjs-redis-lock';
 import { Cleanup } from '../../scripts/lib/cleanup.mjs';
-import { findMariadb, findRedisServer, startMariadb, startRedis } from '../../scripts/lib/servers.mjs';
-import { describeIf, newRedis, LONG_COMMAND_TIMEOUT } from '../support/redis.js';
+import { startMariadb, startRedis } from '../../scripts/lib/servers.mjs';
+import { describeWithServers, newRedis, LONG_COMMAND_TIMEOUT } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { today, type Checkout } from './support/checkout.js';
 import { describeReleases, isSince } from './support/describe-releases.js';
@@ -24,8 +24,6 @@ function patternOf(name: string): string {
     .replace(/:\d{4}-[\d-]+T[\d:.]+Z/, '')
     .replace(/:[\da-f-]*\d[\da-f-]*/g, ':<id>');
 }
-
-const describeWithServers = describeIf(Boolean(findRedisServer() && findMariadb()), 'redis-server and mariadbd');
 
 describeWithServers("Today's example app beside", () => {
   describeReleases((release) => {

@@ -5,7 +5,7 @@ import { expect, test } from '@jest/globals';
 import { createConnection } from 'mysql2/promise';
 import { startMariadb, startRedis } from '../../scripts/lib/servers.mjs';
 import { accepts } from './accepts.js';
-import { describeWithMariadb, describeWithRedisServer, newRedis } from '../support/redis.js';
+import { describeWithMariadbServer, describeWithRedisServer, newRedis } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 
 const run = promisify(execFile);
@@ -89,7 +89,7 @@ describeWithRedisServer('startRedis', () => {
   });
 });
 
-describeWithMariadb('startMariadb', () => {
+describeWithMariadbServer('startMariadb', () => {
   test('starts a server with an empty database, and leaves nothing behind', async () => {
     const server = await startMariadb();
     try {

@@ -48,11 +48,17 @@ export const describeWithRedisServer = describeIf(
   process.env.TEST_SERVER ?? 'redis-server',
 );
 
-/** A `describe` whose tests start a private MariaDB, or else a MySQL. */
-export const describeWithMariadb = describeIf(findMariadb() !== undefined, 'mariadbd');
+/** A `describe` whose tests use `emptyDatabase`, on MariaDB or MySQL. */
+export const describeWithMariadb = describeIf(
+  Boolean(process.env.DATABASE_URL || findMariadb()),
+  'mariadbd and no DATABASE_URL',
+);
 
-/** A `describe` inside {@link describeWithMariadb}, for a feature that MySQL lacks. */
-export const describeUnlessMysql = describeIf(findMariadb()?.installDb !== undefined, 'mariadbd');
+/** A `describe` whose tests start a private MariaDB, or else a MySQL. */
+export const describeWithMariadbServer = describeIf(findMariadb() !== undefined, 'mariadbd');
+
+/** A `describe` whose tests start both a private Redis and a private MariaDB. */
+export const describeWithServers = describeIf(Boolean(findRedisServer() && findMariadb()), 'redis-server and mariadbd');
 
 /** A `describe` whose tests start a private PostgreSQL. */
 export const describeWithPostgres = describeIf(findPostgres() !== undefined, 'postgres');

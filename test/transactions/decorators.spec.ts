@@ -9,8 +9,8 @@ import {
   StorageDriver,
   Transactional,
 } from 'typeorm-transactional';
-import { startMariadb, type MariadbServer } from '../../scripts/lib/servers.mjs';
 import { NestFixture } from '../nest/support/nest-fixture.js';
+import { emptyDatabase, type TestDatabase } from '../support/mariadb.js';
 import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
 import {
   ClsModule,
@@ -95,14 +95,14 @@ class Shop {
 describeWithRedis('holdLocksUntilCommit', () => {
   describeWithMariadb('on MariaDB', () => {
     const fixture = NestFixture.use();
-    let mariadb: MariadbServer;
+    let mariadb: TestDatabase;
     let dataSource: DataSource;
     /** Whether the key was locked right before each commit or rollback. */
     const lockedAtEnd = new Set<boolean>();
 
     beforeAll(async () => {
       initializeTransactionalContext({ storageDriver: StorageDriver.ASYNC_LOCAL_STORAGE });
-      mariadb = await startMariadb();
+      mariadb = await emptyDatabase();
       dataSource = new DataSource({ type: 'mysql', url: mariadb.url, entities: [Purchase], synchronize: true });
       await holdLocksUntilCommit(holdLocksUntilCommit(addTransactionalDataSource(dataSource))).initialize();
       const look = async () => lockedAtEnd.add(await fixture.isLocked('order:7'));

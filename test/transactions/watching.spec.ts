@@ -1,11 +1,12 @@
-import { describe, expect, jest, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { Injectable, type Provider } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { holdLocks, Locked, LockService } from 'nestjs-redis-lock';
 import { DataSource, EntityManager } from 'typeorm';
+import { startMariadb, type MariadbServer } from '../../scripts/lib/servers.mjs';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { rejection } from '../support/outcomes.js';
-import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
+import { describeWithMariadb, describeWithMariadbServer, describeWithRedis } from '../support/redis.js';
 import { deferred } from '../support/wait-for.js';
 import { addInvoice, DatabaseFixture, Invoice, nextNumber, pay } from './support/database.js';
 import { EACH_OPENER, OPENERS } from './support/openers.js';
@@ -283,10 +284,14 @@ describeWithRedis('A data source without any set-up', () => {
         expect(database.warned()).toEqual(expected);
       });
 
-      test("uses the server's default isolation level", async () => {
-        await database.admin.query('SET GLOBAL TRANSACTION ISOLATION LEVEL READ COMMITTED');
-        fixture.closeLater(async () => database.admin.query('SET GLOBAL TRANSACTION ISOLATION LEVEL REPEATABLE READ'));
-        expect(await readThenLock(EARLIER_READ)).toEqual([]);
+      describeWithMariadbServer('on a server with another default isolation level', () => {
+        let server: MariadbServer;
+        beforeAll(async () => void (server = await startMariadb({ args: ['--transaction-isolation=READ-COMMITTED'] })));
+        afterAll(() => server?.stop());
+
+        test('uses that level', async () => {
+          expect(await readThenLock(EARLIER_READ, READ, { url: server.url, synchronize: true })).toEqual([]);
+        });
       });
 
       test("uses the session's isolation level, and queries it without TypeORM's hooks", async () => {

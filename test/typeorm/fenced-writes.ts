@@ -2,10 +2,12 @@ import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globa
 import { FencedError, LockArgumentError } from 'nestjs-redis-lock';
 import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
 import { DataSource, EntityManager, EntitySchema, In, IsNull, LessThan, Raw } from 'typeorm';
-import { startMariadb, startPostgres } from '../../scripts/lib/servers.mjs';
-import { LockFixture } from '../support/lock-fixture.js';
+import { startPostgres } from '../../scripts/lib/servers.mjs';
+import { NestFixture } from '../nest/support/nest-fixture.js';
+import { ChildProcess } from '../support/child-process.js';
+import { emptyDatabase, type TestDatabase } from '../support/mariadb.js';
 import { rejection } from '../support/outcomes.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedis, sharedRedisUrl } from '../support/redis.js';
 
 interface Row {
   id: number;
@@ -41,19 +43,21 @@ const Unfenced = new EntitySchema<{ id: number }>({
 const column = { column: 'token' };
 
 export function describeFencedWrites(type: 'mariadb' | 'postgres'): void {
-  describeWithRedisServer(`on ${type}`, () => {
-    const fixture = LockFixture.use();
-    let database: { url: string; stop(): Promise<void> };
+  describeWithRedis(`on ${type}`, () => {
+    const fixture = NestFixture.use();
+    let database: TestDatabase;
+    let lagging: TestDatabase | undefined;
     const sources: DataSource[] = [];
 
     beforeAll(async () => {
-      database = await (type === 'mariadb' ? startMariadb() : startPostgres());
+      database = await (type === 'mariadb' ? emptyDatabase() : startPostgres());
       sources.push(await connect(), await connect({ flags: ['-FOUND_ROWS'] }));
       await source().synchronize();
     });
 
     afterAll(async () => {
       await Promise.all(sources.map(async (each) => each.destroy()));
+      await lagging?.stop();
       await database?.stop();
     });
 
@@ -76,8 +80,8 @@ export function describeFencedWrites(type: 'mariadb' | 'postgres'): void {
 
     test('queries the master to find out why nothing was written, and releases the connection', async () => {
       // Another database stands for a replica that lags.
-      await source().query('CREATE DATABASE lagging');
-      const replica = { url: new URL('/lagging', database.url).href };
+      lagging = await (type === 'mariadb' ? emptyDatabase(database.url) : startPostgres());
+      const replica = { url: lagging.url };
       sources.push(await connect({ ...replica, synchronize: true }));
       const replication = { master: { url: database.url }, slaves: [replica] };
       const replicated = await connect({ url: undefined, replication, poolSize: 1 });
@@ -90,9 +94,9 @@ export function describeFencedWrites(type: 'mariadb' | 'postgres'): void {
     });
 
     test('rejects the late write of a holder that was suspended beyond its lease', async () => {
-      const { url } = fixture.server;
-      const config = { url, prefix: fixture.prefix, to: 'typeorm', type, database: database.url };
-      const late = fixture.process(new URL('../support/fenced-writer.mjs', import.meta.url), config);
+      const config = { url: sharedRedisUrl(), prefix: fixture.prefix, to: 'typeorm', type, database: database.url };
+      const late = ChildProcess.start(new URL('../support/fenced-writer.mjs', import.meta.url), config);
+      fixture.closeLater(() => late.kill('SIGKILL'));
       await late.waitForEvent('holding');
       late.kill('SIGSTOP');
       const token = await fixture.client().run(

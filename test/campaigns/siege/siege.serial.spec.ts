@@ -3,7 +3,7 @@ import { isGood, textOf, type Figure } from '../../../scripts/lib/campaign/figur
 import { Cleanup } from '../../../scripts/lib/cleanup.mjs';
 import { figuresOf } from '../../../scripts/siege/report.mjs';
 import { run } from '../../../scripts/siege/run.mjs';
-import { describeWithMariadb } from '../../support/redis.js';
+import { describeWithServers } from '../../support/redis.js';
 import { CAMPAIGN_SEED } from '../../support/seed.js';
 
 type Options = Parameters<typeof run>[0];
@@ -31,7 +31,7 @@ async function siege(options: Partial<Options>, more?: More): Promise<Figure[]> 
   }
 }
 
-describeWithMariadb('A short siege', () => {
+describeWithServers('A short siege', () => {
   test('passes an intact app', async () => {
     const figures = await siege({ ms: 8_000, seed: CAMPAIGN_SEED });
     if (!isGood(figures)) throw new Error(textOf(figures));

@@ -1,15 +1,15 @@
 import { afterAll, beforeAll } from '@jest/globals';
 import { TestApp } from '../../../apps/flash-sale/test/test-app.js';
-import { startMariadb, type MariadbServer } from '../../../scripts/lib/servers.mjs';
+import { emptyDatabase, type TestDatabase } from '../../support/mariadb.js';
 import { uniquePrefix } from '../../support/redis.js';
 
 /** Nodes of one app with a database of their own, named `node-0` and so on. They are there once a test runs. */
 export function useNodes(count: number): { nodes: TestApp[]; node: (index: number) => TestApp } {
   const nodes: TestApp[] = [];
-  let mariadb: MariadbServer | undefined;
+  let mariadb: TestDatabase | undefined;
 
   beforeAll(async () => {
-    mariadb = await startMariadb();
+    mariadb = await emptyDatabase();
     const prefix = uniquePrefix();
     for (let i = 0; i < count; i++) {
       nodes.push(await TestApp.start(mariadb.url, prefix, { NODE_NAME: `node-${i}` }));

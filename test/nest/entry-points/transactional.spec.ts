@@ -8,8 +8,8 @@ import {
   StorageDriver,
   Transactional,
 } from 'typeorm-transactional';
-import { startMariadb, type MariadbServer } from '../../../scripts/lib/servers.mjs';
 import { NestFixture } from '../support/nest-fixture.js';
+import { emptyDatabase, type TestDatabase } from '../../support/mariadb.js';
 import { describeWithMariadb, describeWithRedis } from '../../support/redis.js';
 import { deferred, type Deferred } from '../../support/wait-for.js';
 
@@ -73,12 +73,12 @@ class Stock {
 describeWithRedis('@Locked with @Transactional from typeorm-transactional', () => {
   describeWithMariadb('on MariaDB', () => {
     const fixture = NestFixture.use();
-    let mariadb: MariadbServer;
+    let mariadb: TestDatabase;
     let dataSource: DataSource;
 
     beforeAll(async () => {
       initializeTransactionalContext({ storageDriver: StorageDriver.ASYNC_LOCAL_STORAGE });
-      mariadb = await startMariadb();
+      mariadb = await emptyDatabase();
       dataSource = new DataSource({
         type: 'mysql',
         url: mariadb.url,

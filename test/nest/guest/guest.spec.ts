@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { RedisLockModule } from 'nestjs-redis-lock';
-import { startMariadb, type MariadbServer } from '../../../scripts/lib/servers.mjs';
 import {
   describeWithMariadb,
   describeWithRedis,
@@ -10,6 +9,7 @@ import {
 } from '../../support/redis.js';
 import { PLATFORMS } from '../support/nest-fixture.js';
 import { visit, type Setup, type Visit } from './app.js';
+import { emptyDatabase, type TestDatabase } from '../../support/mariadb.js';
 
 const VARIANTS = PLATFORMS.flatMap((platform) =>
   [false, true].map((hasGlobalInterceptor) => ({ platform, hasGlobalInterceptor })),
@@ -17,13 +17,13 @@ const VARIANTS = PLATFORMS.flatMap((platform) =>
 
 describeWithRedis('An app that takes no lock', () => {
   describeWithMariadb('with a database', () => {
-    let server: MariadbServer;
+    let server: TestDatabase;
     let database: Setup['database'];
     const alone = new Map<object, Visit>();
 
     // These run first, because the module patches classes that all apps of a process share.
     beforeAll(async () => {
-      server = await startMariadb();
+      server = await emptyDatabase();
       database = { type: 'mariadb', url: server.url };
       for (const variant of VARIANTS) alone.set(variant, await visit({ ...variant, database, imports: [] }));
     }, 120_000);

@@ -2,8 +2,9 @@ import { afterAll, beforeAll, beforeEach } from '@jest/globals';
 import type { Provider } from '@nestjs/common';
 import { holdLocksUntilCommit, LockService, type RedisLockModuleOptions } from 'nestjs-redis-lock';
 import { DataSource, EntitySchema, type DataSourceOptions, type EntityManager } from 'typeorm';
-import { startMariadb, startPostgres } from '../../../scripts/lib/servers.mjs';
+import { startPostgres } from '../../../scripts/lib/servers.mjs';
 import type { NestFixture } from '../../nest/support/nest-fixture.js';
+import { emptyDatabase, type TestDatabase } from '../../support/mariadb.js';
 
 /** No unique index, so only a lock keeps two invoices from getting one number. */
 export const Invoice = new EntitySchema<{ id: number; number: number }>({
@@ -54,17 +55,17 @@ export class DatabaseFixture {
 
   static use(nest: NestFixture, type: 'mariadb' | 'postgres' = 'mariadb'): DatabaseFixture {
     const fixture = new DatabaseFixture(nest, type);
-    let server: { url: string; stop(): Promise<void> };
+    let server: TestDatabase;
     beforeAll(async () => {
-      server = await (type === 'mariadb' ? startMariadb() : startPostgres());
+      server = await (type === 'mariadb' ? emptyDatabase() : startPostgres());
       fixture.url = server.url;
       fixture.admin = await fixture.create({ synchronize: true }).initialize();
       await fixture.admin.query('CREATE TABLE contested (id int PRIMARY KEY)');
     }, 120_000);
     beforeEach(async () => fixture.clear());
     afterAll(async () => {
-      await fixture.admin.destroy();
-      await server.stop();
+      await fixture.admin?.destroy();
+      await server?.stop();
     });
     return fixture;
   }
