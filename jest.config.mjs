@@ -11,7 +11,7 @@ const common = {
   roots: ['libs/redis-lock/src', 'libs/redis-lock/page', 'apps/flash-sale/src', 'test'].map(here).filter(existsSync),
   cacheDirectory: here('node_modules/.cache/jest'),
   injectGlobals: false,
-  globalSetup: here('test/support/jest/start-shared-redis.mjs'),
+  globalSetup: here('test/support/jest/global-setup.mjs'),
   globalTeardown: here('test/support/jest/stop-shared-redis.mjs'),
   setupFiles: [here('test/support/jest/seed-random.ts'), here('test/support/jest/collect-warnings.ts')],
   setupFilesAfterEnv: [

@@ -3,6 +3,7 @@
 // tests need, --build also builds, and --no-servers skips Redis and MariaDB. Completed steps are skipped, so the script
 // can run before every `npm run demo`, `npm test` and `npm start`. Don't import npm packages here: they may not be
 // installed yet.
+import { refuseWindows } from '../lib/refuse-windows.mjs';
 import { setUpBuild } from './build.mjs';
 import { oneAtATime } from './one-at-a-time.mjs';
 import { setUpPackages } from './packages.mjs';
@@ -11,11 +12,13 @@ import { setUpServers, setUpTestServers } from './servers.mjs';
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 const supported = (major === 20 && minor >= 19) || (major === 22 && minor >= 12) || major > 22;
+const needsServers = !process.argv.includes('--no-servers');
 
 try {
+  if (needsServers) refuseWindows();
   if (!supported) throw new Error(`You need Node 20 from 20.19, or 22.12 or later; this is ${process.version}`);
   await oneAtATime(async () => {
-    await together(setUpPackages(), ...(process.argv.includes('--no-servers') ? [] : [setUpServers()]));
+    await together(setUpPackages(), ...(needsServers ? [setUpServers()] : []));
     await together(
       ...(process.argv.includes('--test-servers') ? [setUpTestServers(), setUpServerVersions()] : []),
       ...(process.argv.includes('--build') ? [setUpBuild()] : []),

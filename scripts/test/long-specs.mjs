@@ -35,7 +35,7 @@ const LONG = [
   'dashboard/topologies',
   'store/redis/services',
   'store/redis/topologies/cluster-(addresses|certificate)',
-  'scripts/(demo|no-skips|prepare|servers|topologies)',
+  'scripts/(check-install|demo|first-commands|no-skips|prepare|servers|topologies|watch)',
   // The example app, except for its start and one route
   'flash-sale/(bad-data|catalogue|instructions|labels|node|payments|plain-services|queued|queued-redis|rates|report|seckill|shutdown|stock|upgrade)',
   // An app for each of many combinations, or with another library

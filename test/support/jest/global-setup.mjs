@@ -1,0 +1,15 @@
+import vm from 'node:vm';
+import { refuseWindows } from '../../../scripts/lib/refuse-windows.mjs';
+import { startSharedRedis } from './start-shared-redis.mjs';
+
+/** Checks what `npm test` takes care of, because an IDE starts Jest directly. Then starts the shared Redis. */
+export default async function globalSetup() {
+  refuseWindows();
+  if (!('SourceTextModule' in vm)) {
+    throw new Error(
+      'The specs are ES modules, which Jest loads only with a flag. Run `npm test -- <spec>`. ' +
+        'In an IDE, set NODE_OPTIONS=--experimental-vm-modules, and run `npm run build` first.',
+    );
+  }
+  await startSharedRedis();
+}
