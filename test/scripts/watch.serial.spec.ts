@@ -1,0 +1,37 @@
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, expect, test } from '@jest/globals';
+import { CheckoutCopy } from '../../scripts/lib/checkout-copy.mjs';
+import { Child } from '../../scripts/lib/child.mjs';
+import { Cleanup } from '../../scripts/lib/cleanup.mjs';
+import { run } from '../../scripts/lib/run.mjs';
+import { emptyDatabase } from '../support/mariadb.js';
+import { describeWithMariadb, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
+
+const STARTS_WITHIN_MS = 180_000;
+const EDITED = 'libs/redis-lock/src/index.ts';
+
+describeWithMariadb('nest start --watch', () => {
+  const cleanup = new Cleanup();
+  afterAll(() => cleanup.run());
+
+  test('restarts the example with an edit of the library after npm run build:lib', async () => {
+    const { folder: cwd } = await CheckoutCopy.make({ linked: true });
+    const source = await readFile(join(cwd, EDITED), 'utf8');
+    // The copy shares its files with the checkout, so unlink those that will be written.
+    for (const path of [EDITED, 'libs/redis-lock/src/dashboard/page-files.ts', 'apps/flash-sale/dist'])
+      await rm(join(cwd, path), { recursive: true });
+    const database = await emptyDatabase();
+    cleanup.add(() => database.stop());
+    const servers = { REDIS_URL: sharedRedisUrl(), REDIS_PREFIX: uniquePrefix(), DATABASE_URL: database.url };
+    const env = { ...process.env, ...servers, PORT: '0' };
+    const nest = new Child(join(cwd, 'node_modules/.bin/nest'), ['start', '--watch', '--no-shell'], { cwd, env });
+    cleanup.add(() => nest.stop());
+    await nest.printed(/Listening on/, STARTS_WITHIN_MS);
+
+    await writeFile(join(cwd, EDITED), `${source}console.log('The edit runs');\n`);
+    await run('npm', ['run', 'build:lib'], { cwd });
+    const [, url] = await nest.printed(/The edit runs[^]*Listening on (http:\S+:\d+)/, STARTS_WITHIN_MS);
+    expect((await fetch(`${url}/health/live`)).status).toBe(200);
+  }, 600_000);
+});
