@@ -1,10 +1,10 @@
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { CheckoutCopy } from '../../scripts/lib/checkout-copy.mjs';
 import { Child } from '../../scripts/lib/child.mjs';
 import { Cleanup } from '../../scripts/lib/cleanup.mjs';
-import { run } from '../../scripts/lib/run.mjs';
+import { root, run } from '../../scripts/lib/run.mjs';
 import { emptyDatabase } from '../support/mariadb.js';
 import { describeWithMariadb, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
 
@@ -34,4 +34,10 @@ describeWithMariadb('nest start --watch', () => {
     const [, url] = await nest.printed(/The edit runs[^]*Listening on (http:\S+:\d+)/, STARTS_WITHIN_MS);
     expect((await fetch(`${url}/health/live`)).status).toBe(200);
   }, 600_000);
+});
+
+// The test above catches the wrong order only if the watcher happens to look between the two steps.
+test('the build writes types before bundles, because a watcher that finds only a bundle stops looking', async () => {
+  const writtenAt = async (file: string): Promise<number> => (await stat(join(root, 'dist/esm', file))).mtimeMs;
+  expect(await writtenAt('index.d.ts')).toBeLessThanOrEqual(await writtenAt('entry.js'));
 });
