@@ -1,4 +1,5 @@
 import { Controller, Get } from '@nestjs/common';
+import { ApiOperation } from '@nestjs/swagger';
 import { HealthCheck, HealthCheckService, TypeOrmHealthIndicator, type HealthCheckResult } from '@nestjs/terminus';
 import { LockHealthIndicator } from 'nestjs-redis-lock/terminus';
 
@@ -10,15 +11,17 @@ export class HealthController {
     private readonly database: TypeOrmHealthIndicator,
   ) {}
 
-  /** Whether to restart this node. It checks no server, because a restart wouldn't bring a server back. */
   @Get('live')
+  @ApiOperation({
+    summary: "Whether to restart this node. It checks no server, because a restart wouldn't bring a server back.",
+  })
   @HealthCheck()
   live(): Promise<HealthCheckResult> {
     return this.health.check([]);
   }
 
-  /** Whether to send requests to this node. */
   @Get('ready')
+  @ApiOperation({ summary: 'Whether to send requests to this node.' })
   @HealthCheck()
   ready(): Promise<HealthCheckResult> {
     return this.health.check([() => this.locks.isHealthy(), () => this.database.pingCheck('database')]);

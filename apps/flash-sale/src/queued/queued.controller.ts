@@ -1,4 +1,5 @@
 import { Controller, Get, HttpCode, Param, Post, Res, ServiceUnavailableException, Sse } from '@nestjs/common';
+import { ApiOkResponse, ApiOperation } from '@nestjs/swagger';
 import type { FastifyReply } from 'fastify';
 import { distinctUntilKeyChanged, exhaustMap, map, takeWhile, timer, type Observable } from 'rxjs';
 import { OpenStreams } from '../http/open-streams.js';
@@ -40,17 +41,19 @@ export class QueuedController {
   }
 
   @Get('seckill/:voucherId/books')
+  @ApiOkResponse({ type: Object })
   readBooks(@Param('voucherId', PositiveIntPipe) voucherId: number): Promise<Books> {
     return this.books.read(voucherId);
   }
 
   @Get(':id')
+  @ApiOkResponse({ type: Object })
   read(@Param('id', OrderIdPipe) id: string): Promise<OrderStatus> {
     return this.status.read(id);
   }
 
-  /** Sends the current status and each change, until the status is final. */
   @Sse(':id/events')
+  @ApiOperation({ summary: 'Sends the current status and each change, until the status is final.' })
   follow(@Param('id', OrderIdPipe) id: string): Observable<{ data: OrderStatus }> {
     return timer(0, POLL_INTERVAL_MS).pipe(
       exhaustMap(() => this.status.read(id)),

@@ -1,4 +1,5 @@
 import { Controller, Param, Post } from '@nestjs/common';
+import { ApiCreatedResponse, ApiOperation } from '@nestjs/swagger';
 import { lockKey, Locked } from 'nestjs-redis-lock';
 import { PositiveIntPipe } from '../http/positive-int.pipe.js';
 import { UserId } from '../http/user-id.decorator.js';
@@ -13,24 +14,32 @@ export class SeckillController {
     private readonly processLocks: ProcessLocks,
   ) {}
 
-  /** The recommended lock. It excludes all nodes, and is renewed for as long as the work takes. */
   @Post(':voucherId')
+  @ApiOperation({
+    summary: 'The recommended lock. It excludes all nodes, and is renewed for as long as the work takes.',
+  })
+  @ApiCreatedResponse({ type: Object })
   @Locked('order:<userId>:<voucherId>')
   buy(@UserId() userId: number, @Param('voucherId', PositiveIntPipe) voucherId: number): Promise<Purchase> {
     return this.seckill.buy(userId, voucherId);
   }
 
-  /** A fixed lease. It excludes all nodes, but expires after 10 s even if the work is still running. */
   @Post(':voucherId/simple')
+  @ApiOperation({
+    summary: 'A fixed lease. It excludes all nodes, but expires after 10 s even if the work is still running.',
+  })
+  @ApiCreatedResponse({ type: Object })
   @Locked('order:<userId>:<voucherId>', { ttl: '10s', wait: '2s', renew: false, reentrant: false })
   buySimple(@UserId() userId: number, @Param('voucherId', PositiveIntPipe) voucherId: number): Promise<Purchase> {
     return this.seckill.buy(userId, voucherId);
   }
 
-  /**
-   * WRONG with more than one node, because other nodes can't see an in-memory mutex. It is correct on a single node.
-   */
   @Post(':voucherId/in-process')
+  @ApiOperation({
+    summary:
+      "WRONG with more than one node, because other nodes can't see an in-memory mutex. It is correct on a single node.",
+  })
+  @ApiCreatedResponse({ type: Object })
   buyInProcess(@UserId() userId: number, @Param('voucherId', PositiveIntPipe) voucherId: number): Promise<Purchase> {
     return this.processLocks.run(lockKey`order:${userId}:${voucherId}`, () => this.seckill.buy(userId, voucherId));
   }
