@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { readConfig } from '../../apps/flash-sale/src/config/app-config.js';
+import { parseEnvFile } from '../../apps/flash-sale/src/config/env-file.js';
 
 describe('The configuration', () => {
   test('has a default for every required variable', () => {
@@ -63,5 +64,23 @@ describe('The configuration', () => {
 
   test('names every invalid variable', () => {
     expect(() => readConfig({ PORT: 'a', REDIS_URL: 'b' })).toThrow(/REDIS_URL must .*; PORT must /);
+  });
+});
+
+describe('A .env file', () => {
+  const text = 'PORT=4000\r\nNODE_NAME="José 项目"\r\n';
+
+  test.each([
+    ['UTF-8', Buffer.from(text)],
+    ['UTF-8 with a byte order mark', Buffer.from(`\ufeff${text}`)],
+    ['UTF-16LE', Buffer.from(`\ufeff${text}`, 'utf16le')],
+    ['UTF-16BE', Buffer.from(`\ufeff${text}`, 'utf16le').swap16()],
+  ])('is read in %s', (_, bytes) => {
+    expect(parseEnvFile(bytes)).toEqual({ PORT: '4000', NODE_NAME: 'José 项目' });
+  });
+
+  test.each(['', 'ORDER_IDS=uuid\n'])('is refused by name if UTF-16 was appended to %j', (start) => {
+    const bytes = Buffer.concat([Buffer.from(start), Buffer.from(text, 'utf16le')]);
+    expect(() => parseEnvFile(bytes)).toThrow('.env has an unknown or mixed encoding. Save it as UTF-8');
   });
 });

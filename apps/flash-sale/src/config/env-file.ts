@@ -1,0 +1,11 @@
+import { getDefaultParser } from '@nestjs/config';
+
+/** Parses a `.env` file in UTF-8, or in UTF-16 with a byte order mark, which is what Windows PowerShell writes. */
+export function parseEnvFile(bytes: Buffer): Record<string, string> {
+  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
+  const text = new TextDecoder(encoding).decode(bytes);
+  // PowerShell's `>>` appends UTF-16 even to a UTF-8 file. The parser would skip those lines silently.
+  if (text.includes('\0'))
+    throw new Error('Wrong configuration: .env has an unknown or mixed encoding. Save it as UTF-8');
+  return getDefaultParser()(Buffer.from(text));
+}
