@@ -96,6 +96,21 @@ describeWithServers("The sale's page", () => {
       await page.getByText('⚠ Oversold: 2 orders, but the initial stock was 1').waitFor();
     });
 
+    test("says when a sale begins or ended, in the viewer's zone, and that it is on only in between", async () => {
+      await sql.query(
+        "INSERT INTO seckill_voucher (id, total, stock, begin, end) VALUES (50, 5, 5, '2099-03-01 02:00', '2099-03-02')",
+      );
+      const page = await open({ timezoneId: 'Asia/Shanghai' });
+      const schedule = page.locator('#schedule');
+      await schedule.getByText(/^The sale of voucher 50 begins on 1 Mar 2099.* 10:00:00 GMT\+8$/).waitFor();
+      expect(await storyOf(page).textContent()).not.toMatch(/on sale|lets buyers/);
+      await sql.query("UPDATE seckill_voucher SET begin = '2020-01-01' WHERE id = 50");
+      await storyOf(page).getByText('Voucher 50 is on sale').waitFor();
+      expect(await schedule.isVisible()).toBe(false);
+      await sql.query("UPDATE seckill_voucher SET end = '2020-01-02' WHERE id = 50");
+      await schedule.getByText(/ended on 2 Jan 2020.* 08:00:00 GMT\+8$/).waitFor();
+    });
+
     test("kills a node, shows it as gone and then as back, and reconnects that node's own page", async () => {
       const [page, ofNode2] = [await open(), await open({}, [nodes.urls[1] ?? ''])];
       await page.getByRole('button', { name: 'Kill node-2' }).click();

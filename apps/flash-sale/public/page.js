@@ -5,6 +5,7 @@ import { find, make, text } from './elements.js';
 import { Figures } from './figures.js';
 import { listen } from './live.js';
 import { showNodes } from './nodes.js';
+import { describeSchedule } from './schedule.js';
 import { tellStory } from './story.js';
 
 const figures = new Figures();
@@ -31,6 +32,7 @@ listen({
     document.body.classList.remove('lost');
     find('#connection').textContent = sale.away ? `${sale.away} doesn’t answer` : `Live from ${sale.node}`;
     document.body.dataset.buttons = String(sale.buttons);
+    find('#schedule').textContent = describeSchedule(sale) ?? '';
     showBooks(sale.books);
     drawBooks(figures.points);
     showTiles();

@@ -1,5 +1,6 @@
 import { describeFault } from './books.js';
 import { find, make, text } from './elements.js';
+import { describeSchedule } from './schedule.js';
 
 /** The maximum number of lines in the story. */
 const LONGEST = 8;
@@ -17,21 +18,23 @@ let closedReports = 0;
  * @param {import('./figures.js').Figures} figures
  * @param {import('../src/page/reports.js').SaleReport} sale
  */
-export function tellStory({ nodes }, { books, away }) {
+export function tellStory({ nodes }, sale) {
+  const { books, away } = sale;
   update('servers', away ? `${away} doesn’t answer` : known.get('servers') && 'Redis and the database answer');
   for (const [name, node] of nodes) {
     update(name, node.isGone ? `${name} is gone` : node.wasGone ? `${name} is back` : undefined);
   }
   if (!books) return;
   const { voucherId, total, stock, gate } = books;
-  update('sale', `Voucher ${voucherId} is on sale: ${text(total)} in stock`);
+  const schedule = describeSchedule(sale);
+  update('sale', schedule ?? `Voucher ${voucherId} is on sale: ${text(total)} in stock`);
   update('stock', stock === 0 ? `Voucher ${voucherId} is sold out` : undefined);
   update('books', describeFault(books) && 'The books are broken');
   // A gate closes briefly after a purchase through another route, which isn't worth a line.
   closedReports = gate === 'open' ? 0 : closedReports + 1;
   if (closedReports > 0) {
     if (away || closedReports > NEWS) update('gate', undefined);
-  } else if (stock > 0) {
+  } else if (stock > 0 && !schedule) {
     update('gate', `The gate lets buyers of voucher ${voucherId} in`);
   }
 }

@@ -48,7 +48,10 @@ export class LiveSale {
       const [newest] = await this.vouchers.find({ order: { id: 'DESC' }, take: 1 });
       if (!newest) return report;
       const books = await this.books.read(newest.id).catch(() => this.books.readFromDatabase(newest.id));
-      return { ...report, books, away: 'gate' in books ? undefined : 'Redis' };
+      const now = new Date();
+      const beginsAt = now < newest.begin ? newest.begin.getTime() : undefined;
+      const endedAt = now >= newest.end ? newest.end.getTime() : undefined;
+      return { ...report, books, beginsAt, endedAt, away: 'gate' in books ? undefined : 'Redis' };
     } catch {
       return { ...report, away: 'The database' };
     }

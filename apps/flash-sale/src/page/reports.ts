@@ -20,6 +20,10 @@ export interface SaleReport {
   readonly node: string;
   /** The figures of the newest voucher, if any. They are partial without Redis, and missing without the database. */
   readonly books?: (DatabaseBooks & Partial<Books>) | undefined;
+  /** When that voucher's sale begins, in ms since the epoch. Missing once it has begun, by this node's clock. */
+  readonly beginsAt?: number | undefined;
+  /** When its sale ended. Missing until then. */
+  readonly endedAt?: number | undefined;
   /** The server that is unreachable. */
   readonly away?: 'Redis' | 'The database' | undefined;
   /** Whether the demo is running, and so can handle the buttons. */
