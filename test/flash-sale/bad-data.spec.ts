@@ -60,6 +60,20 @@ describeWithMariadb('Bad data', () => {
     }
   });
 
+  test.each(['POST /stock/1/deduct', 'PUT /catalogue', 'POST /payments/callback'])(
+    "is told by %s that it isn't JSON",
+    async (route) => {
+      const [method, path] = route.split(' ');
+      for (const body of [undefined, '{"quantity":2}', new URLSearchParams({ quantity: '2' })]) {
+        const response = await fetch(`${await node(0).app.getUrl()}${path}`, { method, body });
+        expect(await response.json()).toMatchObject({
+          statusCode: 400,
+          message: [expect.stringContaining('must be JSON')],
+        });
+      }
+    },
+  );
+
   test.each([
     ...['', '/simple', '/in-process', '/queued'].map((suffix) => `POST /voucher-order/seckill/?${suffix}`),
     'GET /voucher-order/seckill/?/books',

@@ -17,11 +17,13 @@ function fitsColumn(name: unknown): boolean {
 }
 
 export class CatalogueItemDto {
+  /** @example 1 */
   @IsInt()
   @Min(1)
   @Max(1_000_000_000)
   id!: number;
 
+  /** @example 'Tea' */
   @Length(1, 255)
   @ValidateBy(
     { name: 'fitsColumn', validator: { validate: fitsColumn } },
@@ -29,6 +31,7 @@ export class CatalogueItemDto {
   )
   name!: string;
 
+  /** @example 450 */
   @IsInt()
   @Min(1)
   @Max(1_000_000_000)

@@ -1,5 +1,5 @@
 import { Controller, Get, HttpCode, Param, Post, Res, ServiceUnavailableException, Sse } from '@nestjs/common';
-import { ApiOkResponse, ApiOperation } from '@nestjs/swagger';
+import { ApiOkResponse, ApiOperation, ApiParam } from '@nestjs/swagger';
 import type { FastifyReply } from 'fastify';
 import { distinctUntilKeyChanged, exhaustMap, map, takeWhile, timer, type Observable } from 'rxjs';
 import { OpenStreams } from '../http/open-streams.js';
@@ -7,6 +7,7 @@ import { OrderIdPipe } from '../http/order-id.pipe.js';
 import { PositiveIntPipe } from '../http/positive-int.pipe.js';
 import { UserId } from '../http/user-id.decorator.js';
 import { RefusedException } from '../seckill/refusal.js';
+import { ApiOrderId } from '../http/api-order-id.decorator.js';
 import { BooksService, type Books } from './books.service.js';
 import { ClosedGate } from './closed-gate.js';
 import { Gate } from './gate.js';
@@ -26,6 +27,7 @@ export class QueuedController {
   ) {}
 
   @Post('seckill/:voucherId/queued')
+  @ApiParam({ name: 'voucherId', example: 1 })
   @HttpCode(202)
   async buy(
     @UserId() userId: number,
@@ -41,18 +43,21 @@ export class QueuedController {
   }
 
   @Get('seckill/:voucherId/books')
+  @ApiParam({ name: 'voucherId', example: 1 })
   @ApiOkResponse({ type: Object })
   readBooks(@Param('voucherId', PositiveIntPipe) voucherId: number): Promise<Books> {
     return this.books.read(voucherId);
   }
 
   @Get(':id')
+  @ApiOrderId('id')
   @ApiOkResponse({ type: Object })
   read(@Param('id', OrderIdPipe) id: string): Promise<OrderStatus> {
     return this.status.read(id);
   }
 
   @Sse(':id/events')
+  @ApiOrderId('id')
   @ApiOperation({ summary: 'Sends the current status and each change, until the status is final.' })
   follow(@Param('id', OrderIdPipe) id: string): Observable<{ data: OrderStatus }> {
     return timer(0, POLL_INTERVAL_MS).pipe(

@@ -1,5 +1,5 @@
 import { Controller, Param, Post } from '@nestjs/common';
-import { ApiCreatedResponse, ApiOperation } from '@nestjs/swagger';
+import { ApiCreatedResponse, ApiOperation, ApiParam } from '@nestjs/swagger';
 import { lockKey, Locked } from 'nestjs-redis-lock';
 import { PositiveIntPipe } from '../http/positive-int.pipe.js';
 import { UserId } from '../http/user-id.decorator.js';
@@ -15,6 +15,7 @@ export class SeckillController {
   ) {}
 
   @Post(':voucherId')
+  @ApiParam({ name: 'voucherId', example: 1 })
   @ApiOperation({
     summary: 'The recommended lock. It excludes all nodes, and is renewed for as long as the work takes.',
   })
@@ -25,6 +26,7 @@ export class SeckillController {
   }
 
   @Post(':voucherId/simple')
+  @ApiParam({ name: 'voucherId', example: 1 })
   @ApiOperation({
     summary: 'A fixed lease. It excludes all nodes, but expires after 10 s even if the work is still running.',
   })
@@ -35,6 +37,7 @@ export class SeckillController {
   }
 
   @Post(':voucherId/in-process')
+  @ApiParam({ name: 'voucherId', example: 1 })
   @ApiOperation({
     summary:
       "WRONG with more than one node, because other nodes can't see an in-memory mutex. It is correct on a single node.",

@@ -1,6 +1,8 @@
-import { Body, Controller, HttpCode, Param, Post } from '@nestjs/common';
+import { Body, Controller, HttpCode, Param, Post, UseGuards } from '@nestjs/common';
+import { ApiParam } from '@nestjs/swagger';
 import { PositiveIntPipe } from '../http/positive-int.pipe.js';
 import { StrictValidationPipe } from '../http/strict-validation.pipe.js';
+import { JsonBodyGuard } from '../http/json-body.guard.js';
 import { DeductDto } from './deduct.dto.js';
 import { StockService } from './stock.service.js';
 
@@ -9,7 +11,9 @@ export class StockController {
   constructor(private readonly stock: StockService) {}
 
   @Post(':productId/deduct')
+  @ApiParam({ name: 'productId', example: 1 })
   @HttpCode(200)
+  @UseGuards(JsonBodyGuard)
   async deduct(
     @Param('productId', PositiveIntPipe) productId: number,
     @Body(StrictValidationPipe) { quantity }: DeductDto,
