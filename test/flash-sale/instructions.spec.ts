@@ -95,6 +95,20 @@ describeWithServers("A new app with the modules that the example's page says to 
     expect(await post('/stock/1/deduct', { quantity: 3 })).toEqual({ stock: 7 });
   });
 
+  test("says so if a body isn't JSON", async () => {
+    const response = await fetch(`${url}/stock/1/deduct`, { method: 'POST', body: new URLSearchParams('quantity=2') });
+    expect(await response.text()).toContain('must be JSON');
+  });
+
+  test('sells one voucher to a user who orders twice at once', async () => {
+    await database.rows(
+      /INSERT INTO seckill_voucher[^`]+/.exec(readPage('apps/flash-sale/src/starter.module.ts'))?.[0] ?? '',
+    );
+    const buy = async (): Promise<number> =>
+      (await fetch(`${url}/voucher-order/seckill/1`, { method: 'POST', headers: { 'x-user-id': '8' } })).status;
+    expect(new Set(await Promise.all([buy(), buy()]))).toEqual(new Set([201, 400]));
+  });
+
   test("asks for the admin's password", async () => {
     expect(await post('/report')).toMatchObject({ statusCode: 401 });
   });

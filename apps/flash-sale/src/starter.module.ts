@@ -7,13 +7,16 @@ import { DatabaseModule } from './database/database.module.js';
 import { OrdersModule } from './orders/orders.module.js';
 import { RedisModule } from './redis/redis.module.js';
 import { ReportModule } from './report/report.module.js';
+import { SeckillModule } from './seckill/seckill.module.js';
 import { StockModule } from './stock/stock.module.js';
 
 /**
- * The order, stock and report modules with all that they need, on Express or Fastify. Import it in your root module,
- * and call `app.enableShutdownHooks()` in main.ts. It creates all of the example's tables, and runs the report every
- * second.
+ * The flash-sale (seckill), order, stock and report modules with all that they need, on Express or Fastify. Import it
+ * in your root module, and call `app.enableShutdownHooks()` in main.ts. It creates all of the example's tables, and runs
+ * the report every second.
  *
+ * - A voucher: `INSERT INTO seckill_voucher (total, stock, begin, end) VALUES (9, 9, '2020-01-01', '2100-01-01')`, then
+ *   `POST /voucher-order/seckill/1` with the header `x-user-id: 8`.
  * - An order: `INSERT INTO voucher_order (id, userId, voucherId) VALUES ('1', 7, 1)`, then `POST /orders/1/process`.
  *   Its id is a number or a UUID.
  * - Stock: `SET flash-sale:product:1 10` in Redis, then `POST /stock/1/deduct` with `{"quantity":2}`.
@@ -31,6 +34,7 @@ import { StockModule } from './stock/stock.module.js';
         prefix: `${REDIS_PREFIX}:lock`,
       }),
     }),
+    SeckillModule,
     OrdersModule,
     StockModule,
     ReportModule,
