@@ -1,6 +1,8 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { getQueueToken } from '@nestjs/bullmq';
+import { Logger } from '@nestjs/common';
 import { LockService } from 'nestjs-redis-lock';
+import { readPage } from '../docs/pages.js';
 import { Gate } from '../../apps/flash-sale/src/queued/gate.js';
 import { OrderWorker } from '../../apps/flash-sale/src/queued/order.worker.js';
 import { ORDERS, type OrdersQueue } from '../../apps/flash-sale/src/queued/orders.queue.js';
@@ -97,6 +99,34 @@ describeWithServers('the queued route', () => {
     expect(events.at(-1)).toEqual({ orderId: body.orderId, status: 'persisted' });
   });
 
+  test("sells exactly what the manual's SQL restocks, while users order and jobs are queued", async () => {
+    const [add = '', cancel = ''] = readPage('docs/example-app.md').match(/^UPDATE [^;]+/gm) ?? [];
+    const voucherId = await sale.newVoucher();
+    const { orderId } = (await sale.buy(voucherId, 1)).body;
+    await sale.settled(orderId);
+    const queue = sale.app.app.get<OrdersQueue>(getQueueToken(ORDERS));
+    await queue.pause();
+    const done = new AbortController();
+    let [user, accepted] = [1, 0];
+    const traffic = [sale.app, sale.other].map(async (node) => {
+      while (!done.signal.aborted) if ((await sale.buy(voucherId, ++user, node)).status === 202) accepted++;
+    });
+    try {
+      await waitFor(() => accepted === 9);
+      await sale.app.orders.query(add.replace('id = 1', `id = ${voucherId}`));
+      await waitFor(() => accepted === 59);
+      await queue.resume();
+      await Promise.all([1, 2].map(() => sale.app.orders.query(cancel.replace('ORDER_ID', String(orderId)))));
+      await waitFor(async () => (await sale.books(voucherId)).orders === 60);
+    } finally {
+      done.abort();
+      await Promise.all([...traffic, queue.resume()]);
+    }
+    expect(accepted).toBe(60);
+    expect(await sale.books(voucherId)).toMatchObject({ total: 60, stock: 0, orders: 60, gateStock: 0 });
+    expect(await sale.settled(orderId)).toMatchObject({ status: 'refused', reason: 'Cancelled' });
+  });
+
   describe('after a fault', () => {
     test("reduces the gate's stock for an order placed through another route", async () => {
       const voucherId = await sale.newVoucher();
@@ -150,15 +180,24 @@ describeWithServers('the queued route', () => {
         `CREATE TRIGGER broken BEFORE INSERT ON voucher_order FOR EACH ROW IF NEW.status <> 'refused' THEN ${fail}; END IF`,
       );
       const queue = sale.app.app.get<OrdersQueue>(getQueueToken(ORDERS));
+      const warn = jest.spyOn(Logger.prototype, 'warn');
       let id = '';
       try {
         id = String((await sale.buy(voucherId, 7)).body.orderId);
         const job = await waitFor(() => queue.getJob(id));
         // A job can't be removed while its next attempt runs.
         await waitFor(async () => (await job.getState()) === 'delayed' && (await queue.remove(id)) === 1);
-        await queue.add('persist', job.data, { jobId: id, attempts: 1 });
+        await queue.add('persist', job.data, { jobId: id, attempts: 3 });
         expect(await sale.settled(id)).toEqual({ orderId: id, status: 'refused', reason: 'It could not be processed' });
+        // Each of the two jobs logs its first failure. The second job also logs its last, but not the one between.
+        const retried = `Order ${id} failed, and will be retried: disk on fire`;
+        expect(warn.mock.calls.flat().filter((line) => String(line).includes(id))).toEqual([
+          retried,
+          retried,
+          `Order ${id} failed for good: disk on fire`,
+        ]);
       } finally {
+        warn.mockRestore();
         await sale.app.orders.query('DROP TRIGGER broken');
       }
       await waitFor(async () => (await sale.books(voucherId)).gateStock === 1);
