@@ -34,8 +34,8 @@ export function actions(where, redis, cleanup, awayMs = 5_000) {
       const route = way === 'locked' ? 'locked' : 'queued';
       void later(() => burst(route, where, cleanup)).finally(() => (isBusy = false));
       return route === 'queued'
-        ? 'Users are arriving: the gate decides who gets a voucher'
-        : 'Users are arriving: each takes a lock and asks the database';
+        ? 'Users are arriving: the gate decides in Redis who gets a voucher, and workers save the orders'
+        : 'Users are arriving: each request takes a lock and orders in the database';
     },
     kill(name) {
       const node = where.nodes.all.find((each) => each.name === name && each.pid);
@@ -48,11 +48,11 @@ export function actions(where, redis, cleanup, awayMs = 5_000) {
       return `${name} was killed in the middle of its work, and restarts in ${awayMs / 1_000} s`;
     },
     'restart-redis'() {
-      if (!redis.restart) return 'This Redis is yours: the demo restarts only its own';
-      if (isRestarting) return 'Redis is about to start';
+      if (!redis.restart) return 'The demo restarts only a Redis that it started, not the one in REDIS_URL';
+      if (isRestarting) return 'Redis is already restarting';
       isRestarting = true;
       void later(async () => redis.restart?.()).finally(() => (isRestarting = false));
-      return 'Redis was killed and is restarting: nobody can buy until the gate knows what was sold';
+      return 'Redis was killed and is restarting: nobody can buy until the stock in Redis is rebuilt from the database';
     },
   };
 }

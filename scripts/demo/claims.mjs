@@ -27,26 +27,38 @@ export function brokenClaims({ unprotected, protected: guarded, speed, cron, tak
   /** @type {[claim: string, holds: boolean][]} */
   const claims = [
     [
-      'A: without the safety nets the lock in the process lets duplicates through',
+      'With database checks off, a mutex per process lets duplicate orders through',
       unprotected['in-process'].duplicates > 0,
     ],
-    ['A: the fixed lease lets no duplicate through', unprotected.simple.duplicates === 0],
-    ['A: the renewed lock lets no duplicate through', unprotected.locked.duplicates === 0],
-    [`A: the gate sells exactly ${sale.stock}, one a user`, sellsAll(unprotected.queued)],
-    ['B: under the renewed lock the unique index never has to step in', guarded.locked.indexHits === 0],
-    ['Speed: the gate answers more requests a second than the lock', speed.queued.perSecond > speed.locked.perSecond],
-    [`Cron: there were at least ${watchedSeconds - 2} ticks`, cron.ticks >= watchedSeconds - 2],
-    ['Cron: runs = ticks, one run in each', cron.runs === cron.ticks && wrongTicks === 0],
-    ['Takeover: after the lease of the killed holder, not before', takeover.ms >= takeover.ttl / 2],
-    ['Takeover: at most 1 s later', takeover.ms <= takeover.ttl + 1_000],
-    ['Killed run: the second attempt finishes it', killedRun.attempt === 2],
-    ['Killed run: at most 10 s after its lease', killedRun.ms <= killedRun.ttl + 10_000],
+    [
+      'With database checks off, a lock without renewal lets no duplicate order through',
+      unprotected.simple.duplicates === 0,
+    ],
+    ['With database checks off, the renewed lock lets no duplicate order through', unprotected.locked.duplicates === 0],
+    [
+      `With database checks off, the queued route sells exactly ${sale.stock} vouchers, one per user`,
+      sellsAll(unprotected.queued),
+    ],
+    ['With @Locked, the unique index never has to reject an order', guarded.locked.indexHits === 0],
+    ['The queued route handles more requests a second than @Locked', speed.queued.perSecond > speed.locked.perSecond],
+    [`The scheduled task has at least ${watchedSeconds - 2} ticks`, cron.ticks >= watchedSeconds - 2],
+    ['The scheduled task runs exactly once per tick', cron.runs === cron.ticks && wrongTicks === 0],
+    ['The lock of a killed holder is free when its lease ends, not before', takeover.ms >= takeover.ttl / 2],
+    [
+      'When the lease of a killed holder ends, a waiting process gets the lock at most 1 s later',
+      takeover.ms <= takeover.ttl + 1_000,
+    ],
+    ['If a node is killed during a tick, the second attempt finishes that tick', killedRun.attempt === 2],
+    ['The tick of a killed node runs again at most 10 s after its lease ends', killedRun.ms <= killedRun.ttl + 10_000],
   ];
   for (const route of routes) {
-    claims.push([`B: ${route} sells exactly ${sale.stock}, one a user`, sellsAll(guarded[route])]);
+    claims.push([
+      `With database checks on, the ${route} route sells exactly ${sale.stock} vouchers, one per user`,
+      sellsAll(guarded[route]),
+    ]);
     const answers = { ...unprotected[route].answers, ...guarded[route].answers };
     claims.push([
-      `${route}: answers ${expectedAnswers.join(', ')} and nothing else`,
+      `The ${route} route responds only with the HTTP statuses ${expectedAnswers.join(', ')}`,
       Object.keys(answers).every((status) => expectedAnswers.includes(status)),
     ]);
   }

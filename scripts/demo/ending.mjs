@@ -4,11 +4,11 @@ import { sale } from './sale.mjs';
 import { rounds, speedSale } from './speed.mjs';
 
 /** The routes' display names. @type {Record<import('../lib/sale/clicks.mjs').Route, string>} */
-export const ways = {
-  'in-process': 'a mutex in each node',
-  simple: 'a lock in Redis for 10 s',
-  locked: 'a lock in Redis, renewed',
-  queued: 'a gate in Redis, then a queue',
+export const routeNames = {
+  'in-process': 'mutex per process',
+  simple: '@Locked, not renewed',
+  locked: '@Locked',
+  queued: 'queued route',
 };
 
 /**
@@ -21,26 +21,30 @@ export function ending({ unprotected, protected: guarded, speed, cron, takeover,
   const sold = [...new Set(routes.map((route) => guarded[route].orders))].join(' or ');
   const faster = speed.queued.perSecond / speed.locked.perSecond;
   return `
-${sale.stock} vouchers, ${sale.users} users, and each of them clicked on three nodes at once. What you have seen:
+Three nodes (processes of the example app) offered ${sale.stock} vouchers to ${sale.users} users, at most one per user.
+Each user sent an order to all three nodes at once. The sale ran on four routes, each protected
+differently: first with the database's own checks off, then with them on.
 
-1. A mutex in each node is not enough, because no node sees the locks of the others: ${orders(mutex.duplicates)} went to
-   users who had one already.
-2. All nodes see a lock in Redis, and ${orders(locked.duplicates)} went to such users. But this lock guards one user, not the
-   stock that all share: ${locked.oversold > 0 ? `${locked.oversold} vouchers were sold that did not exist` : 'only luck kept it from being oversold'}.
-3. So the database has the last word, with a unique index and "stock > 0" in its statement. Then every
-   way sold ${sold}.
-4. It is faster to decide early. A gate in Redis says at once who gets a voucher, and a queue writes the
-   orders later. The ways took turns at ${rounds} more sales each, with ${speedSale.users} users and a voucher for everybody:
+1. A mutex in each process is not enough, because a node can't see the other nodes' mutexes:
+   ${orders(mutex.duplicates)} went to users who already had a voucher.
+2. With @Locked, all nodes share a lock in Redis, and ${orders(locked.duplicates)} went to such users. But each user has
+   a separate lock, which doesn't protect the shared stock: ${locked.oversold > 0 ? `it was oversold by ${locked.oversold}` : 'only luck kept it from being oversold'}.
+3. So the database checks too: a conditional update ("stock > 0") prevents overselling, and a unique
+   index rejects a user's second order. With these checks on, every route sold ${sold} vouchers.
+4. On the queued route, a Redis script (the gate) accepts or rejects each order at once, and a worker
+   saves it later. To compare speed, each route ran ${rounds} more sales, with ${speedSale.users} users and a voucher for each:
 
 ${speedTable(speed)}
 
-   The gate answered ${faster.toFixed(1)} times as many clicks a second as the lock. The mutex needs no Redis, but makes
-   more work for the database, which in step 3 rolled back ${orders(guarded['in-process'].indexHits)} that the mutex let through.
-5. A scheduled job was due ${cron.ticks} times on three nodes, and ran ${cron.runs} times in all.
-6. A process was killed while it held a lock. The next one had to wait for ${seconds(takeover.ms)}: until the lease of
-   ${seconds(takeover.ttl)} was over.
-7. ${killedRun.killed} was killed in the middle of the scheduled job. ${seconds(killedRun.ms)} later, ${killedRun.finishedBy} began attempt ${killedRun.attempt} of the
-   same tick and finished it.
+   Half of the responses arrived within the median wait, and 99% within the p99 wait.
+   The queued route sent ${faster.toFixed(1)} times as many responses a second as @Locked.
+   The mutex needs no Redis, but in step 3 the database rolled back ${orders(guarded['in-process'].indexHits)} that it let through.
+5. @CronLocked lets one node run a scheduled task each time it is due (a tick). On three nodes,
+   the task had ${cron.ticks} ticks, and ran ${cron.runs} times in total.
+6. A lock expires when its holder stops renewing it; that time is its lease. The demo killed a holder
+   with a lease of ${seconds(takeover.ttl)}, and a waiting process got the lock ${seconds(takeover.ms)} later.
+7. The demo killed ${killedRun.killed} while it ran the scheduled task, whose lease is ${seconds(killedRun.ttl)}.
+   ${seconds(killedRun.ms)} later, ${killedRun.finishedBy} ran the same tick again (attempt ${killedRun.attempt}) and finished it.
 `;
 }
 
@@ -52,10 +56,10 @@ const seconds = (ms) => `${(ms / 1_000).toFixed(1)} s`;
 
 /** @param {import('./claims.mjs').Results['speed']} speed */
 function speedTable(speed) {
-  const head = ['', 'responses/s', 'p50', 'p99', 'all orders saved in'];
+  const head = ['route', 'responses/s', 'median wait', 'p99 wait', 'all orders saved in'];
   const rows = routes.map((route) => {
     const { perSecond, p50, p99, written } = speed[route];
-    return [ways[route], perSecond, `${p50} ms`, `${p99} ms`, `${written} ms`];
+    return [routeNames[route], perSecond, `${p50} ms`, `${p99} ms`, `${written} ms`];
   });
   return textTable([head, ...rows], [0]).replace(/^/gm, '   ');
 }

@@ -11,7 +11,7 @@ import { actions } from './actions.mjs';
 import { brokenClaims } from './claims.mjs';
 import { Control } from './control.mjs';
 import { watchCron, watchedSeconds } from './cron.mjs';
-import { ending, ways } from './ending.mjs';
+import { ending, routeNames } from './ending.mjs';
 import { killRun } from './killed-run.mjs';
 import { runSale } from './sale.mjs';
 import { startServers, UnreachableError } from './servers.mjs';
@@ -45,7 +45,7 @@ async function step(label, work) {
  */
 async function byEachRoute(label, work) {
   const results = /** @type {Record<import('../lib/sale/clicks.mjs').Route, T>} */ ({});
-  for (const route of routes) results[route] = await step(`${label}: ${ways[route]}`, () => work(route));
+  for (const route of routes) results[route] = await step(`${label}: ${routeNames[route]}`, () => work(route));
   return results;
 }
 
@@ -57,7 +57,7 @@ async function byEachRoute(label, work) {
  * @param {NodeJS.ProcessEnv} buttons the variable that turns on the page's buttons, if any
  */
 async function startAndSell(servers, safetyNets, buttons = {}) {
-  const label = safetyNets === 'on' ? 'With the safety nets of the database' : 'The locks alone';
+  const label = safetyNets === 'on' ? 'Sale, database checks on' : 'Sale, database checks off';
   const database = await createDatabase(servers.database.url, `${servers.name}_${safetyNets}`, cleanup);
   const env = {
     ...buttons,
@@ -66,8 +66,8 @@ async function startAndSell(servers, safetyNets, buttons = {}) {
     DATABASE_URL: database.url,
     FLASH_SALE_SAFETY_NETS: safetyNets,
   };
-  const nodes = await step(`${label}: starting three nodes`, () => Nodes.start(3, env, cleanup));
-  progress.tell(`Watch ${safetyNets === 'on' ? 'the rest' : 'the first sales'} live: ${nodes.urls[0]}`);
+  const nodes = await step(`${label}: starting 3 app nodes`, () => Nodes.start(3, env, cleanup));
+  progress.tell(`Watch ${safetyNets === 'on' ? 'the remaining sales' : 'the first sales'} live: ${nodes.urls[0]}`);
   const where = { nodes, database };
   return { where, sales: await byEachRoute(label, (route) => runSale(route, where)) };
 }
@@ -76,9 +76,9 @@ async function startAndSell(servers, safetyNets, buttons = {}) {
 async function sellWithSafetyNets(servers) {
   const buttons = staysOpen ? { DEMO_CONTROL_URL: await control.listen(cleanup) } : {};
   const { where, sales } = await startAndSell(servers, 'on', buttons);
-  progress.begin('How fast: the four ways take turns');
+  progress.begin('Measuring the speed of each route');
   const speed = await measureSpeed(where, () => progress.step());
-  progress.begin('A scheduled job, and two crashes');
+  progress.begin('Testing a scheduled task and crashes');
   return { where, sales, speed };
 }
 
@@ -98,7 +98,7 @@ async function watchJobAndCrashes({ redis, name }, where) {
 }
 
 async function run() {
-  const servers = await step('Redis and MariaDB', () => startServers(cleanup));
+  const servers = await step('Preparing Redis and the database', () => startServers(cleanup));
   const bare = await startAndSell(servers, 'off');
   // Waiting for ticks and leases needs little CPU, so the first nodes do that while new nodes run the next sales.
   const [{ where, sales, speed }, { wrongTicks, ...watched }] = await Promise.all([
@@ -116,15 +116,15 @@ try {
   if (!staysOpen) await cleanup.run();
   progress.end();
   if (!json) console.log(ending(results));
-  for (const claim of broken) console.error(`This claim did not hold: ${claim}`);
+  for (const claim of broken) console.error(`The demo expected this, but it didn't happen: ${claim}`);
   if (broken.length > 0) process.exitCode = 1;
   if (json) console.log(JSON.stringify(results));
   if (staysOpen) {
-    console.error(`The sale is at ${url} and the locks at ${url}/locks, until you press Ctrl-C.`);
+    console.error(`The sale's page is at ${url} and the lock dashboard at ${url}/locks, until you press Ctrl-C.`);
     await open(url).catch(() => {}); // there may be no browser here
     setInterval(() => {}, 60_000); // keeps the process alive
   } else if (!json) {
-    console.log('To see it live, and to break things yourself: npm run demo -- --open');
+    console.log('To watch a sale in your browser, and kill a node or restart Redis during it: npm run demo -- --open');
   }
 } catch (error) {
   // Ignore errors after a signal: the shutdown causes them.

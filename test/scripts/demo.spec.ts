@@ -2,6 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { brokenClaims, type Results } from '../../scripts/demo/claims.mjs';
 import { Cleanup } from '../../scripts/lib/cleanup.mjs';
 import { countTicks } from '../../scripts/demo/cron.mjs';
+import { ending } from '../../scripts/demo/ending.mjs';
 import { speedOf, turns } from '../../scripts/demo/speed.mjs';
 import { routes } from '../../scripts/lib/sale/clicks.mjs';
 
@@ -47,7 +48,7 @@ describe('The speed of a route', () => {
   });
 });
 
-describe('brokenClaims', () => {
+describe('The verdict', () => {
   const sold = {
     requests: 900,
     answers: { 201: 100, 400: 800 },
@@ -67,6 +68,14 @@ describe('brokenClaims', () => {
     killedRun: { killed: 'node-1', finishedBy: 'node-2', attempt: 2, ms: 10_400, ttl: 10_000 },
   };
 
+  test('explains its terms beside the figures', () => {
+    const summary = ending(good).replace(/[\s│]+/g, ' ');
+    expect(summary).toContain('nodes (processes of the example app) offered 100 vouchers to 300 users');
+    expect(summary).toContain('9 orders went to users who already had a voucher');
+    expect(summary).toContain('queued route 5000 1600 ms 3200 ms 3300 ms');
+    expect(summary).toContain('each time it is due (a tick). On three nodes, the task had 22 ticks, and ran 22 times');
+  });
+
   test('reports nothing for a good run', () => {
     expect(brokenClaims(good, 0)).toEqual([]);
   });
@@ -75,7 +84,7 @@ describe('brokenClaims', () => {
     [
       'no duplicates without a shared lock',
       { unprotected: { ...good.unprotected, 'in-process': sale } },
-      /lets duplicates through/,
+      /lets duplicate orders through/,
     ],
     [
       'a duplicate under the lock',
@@ -85,30 +94,30 @@ describe('brokenClaims', () => {
     [
       'too few orders',
       { protected: { ...good.protected, simple: { ...sale, orders: 99 } } },
-      /simple sells exactly 100/,
+      /simple route sells exactly 100/,
     ],
     [
       'a duplicate that only the index stopped',
       { protected: { ...good.protected, locked: { ...sale, indexHits: 1 } } },
-      /never has to step in/,
+      /never has to reject/,
     ],
     [
       'an unexpected HTTP status',
       { protected: { ...good.protected, locked: { ...sale, answers: { 500: 1 } } } },
-      /answers/,
+      /HTTP statuses/,
     ],
     [
       'a gate that lets too many in when the database has no safety nets',
       { unprotected: { ...good.unprotected, queued: { ...sale, oversold: 1 } } },
-      /the gate sells exactly 100/,
+      /off, the queued route sells exactly 100/,
     ],
     [
       'an order that was accepted and lost',
       { protected: { ...good.protected, queued: { ...sale, orders: 99 } } },
-      /queued sells exactly 100/,
+      /on, the queued route sells exactly 100/,
     ],
     ['a gate that is no faster', { speed: { ...good.speed, queued: speed } }, /more requests a second/],
-    ['one run too many', { cron: { ticks: 22, runs: 23, byNode: [8, 8, 7] } }, /runs = ticks/],
+    ['one run too many', { cron: { ticks: 22, runs: 23, byNode: [8, 8, 7] } }, /once per tick/],
     ['too few ticks', { cron: { ticks: 19, runs: 19, byNode: [8, 8, 3] } }, /at least 20 ticks/],
     ['a takeover before the lease expired', { takeover: { ms: 1_400, ttl: 3_000 } }, /not before/],
     ['a takeover that took too long', { takeover: { ms: 4_001, ttl: 3_000 } }, /at most 1 s later/],
