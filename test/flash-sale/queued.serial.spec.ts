@@ -100,7 +100,7 @@ describeWithServers('the queued route', () => {
   });
 
   test("sells exactly what the manual's SQL restocks, while users order and jobs are queued", async () => {
-    const [add = '', cancel = ''] = readPage('docs/example-app.md').match(/^UPDATE [^;]+/gm) ?? [];
+    const [add = '', cancel = ''] = readPage('docs/example-app.md').match(/UPDATE [^"]+/g) ?? [];
     const voucherId = await sale.newVoucher();
     const { orderId } = (await sale.buy(voucherId, 1)).body;
     await sale.settled(orderId);
