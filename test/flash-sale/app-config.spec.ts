@@ -79,6 +79,11 @@ describe('A .env file', () => {
     expect(parseEnvFile(bytes)).toEqual({ PORT: '4000', NODE_NAME: 'José 项目' });
   });
 
+  test('is refused by name if UTF-8 was appended to UTF-16', () => {
+    const bytes = Buffer.concat([Buffer.from('\ufeff# The shop\r\n', 'utf16le'), Buffer.from(text)]);
+    expect(() => parseEnvFile(bytes)).toThrow('.env has an unknown or mixed encoding');
+  });
+
   test.each(['', 'ORDER_IDS=uuid\n'])('is refused by name if UTF-16 was appended to %j', (start) => {
     const bytes = Buffer.concat([Buffer.from(start), Buffer.from(text, 'utf16le')]);
     expect(() => parseEnvFile(bytes)).toThrow('.env has an unknown or mixed encoding. Save it as UTF-8');

@@ -4,8 +4,8 @@ import { getDefaultParser } from '@nestjs/config';
 export function parseEnvFile(bytes: Buffer): Record<string, string> {
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
   const text = new TextDecoder(encoding).decode(bytes);
-  // PowerShell's `>>` appends UTF-16 even to a UTF-8 file. The parser would skip those lines silently.
-  if (text.includes('\0'))
+  // Each shell's `>>` appends in its own encoding, whatever the file has. The parser would skip those lines silently.
+  if (text.includes('\0') || (encoding && /[A-Z_]{4}=/.test(bytes.toString('latin1'))))
     throw new Error('Wrong configuration: .env has an unknown or mixed encoding. Save it as UTF-8');
   return getDefaultParser()(Buffer.from(text));
 }

@@ -6,7 +6,9 @@ import { BadRequestException, Injectable, type ArgumentMetadata, type PipeTransf
 @Injectable()
 export class PositiveIntPipe implements PipeTransform<unknown, number> {
   transform(value: unknown, { data = 'value' }: ArgumentMetadata): number {
-    const number = typeof value === 'string' && /^[1-9]\d*$/.test(value) ? Number(value) : NaN;
+    // A global ValidationPipe with `transform` has made it a number already.
+    const text = typeof value === 'number' ? String(value) : value;
+    const number = typeof text === 'string' && /^[1-9]\d*$/.test(text) ? Number(text) : NaN;
     if (Number.isSafeInteger(number)) return number;
     throw new BadRequestException(`${data} must be a positive integer`);
   }

@@ -6,7 +6,7 @@ import { SeckillVoucher } from './seckill-voucher.entity.js';
 import { SeckillController } from './seckill.controller.js';
 import { SeckillService } from './seckill.service.js';
 
-/** Global, so that the queued route shares the service that the root module has chosen. Import it only there. */
+/** Global, so that the queued route shares its service. Import it only once: in the root module or StarterModule. */
 @Global()
 @Module({
   imports: [TypeOrmModule.forFeature([SeckillVoucher, VoucherOrder])],
