@@ -30,7 +30,7 @@ describe('a template above the wrapper of another decorator', () => {
       'return run(m.bind(this, ...args));',
       `return toAsync(function* () { ${FORWARD} }).call(this);`,
       `/* args.shift() */ note('args = 1', { args: 1 }); ${FORWARD}`,
-      `const [first] = args; note(args[0].id, args.length, args.join()); ${FORWARD}`,
+      `const [first] = args; note(args[0].id, args.length, args.join(), args.find(isUser)); ${FORWARD}`,
       `const options = optionsOf(...args); ${FORWARD}`,
       `logger.debug({ args }, \`\${args}\`, JSON.stringify(args), ...args); ${FORWARD}`,
     ].map(withRest),
