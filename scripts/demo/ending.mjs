@@ -32,16 +32,17 @@ differently: first with the database's own checks off, then with them on.
 3. So the database checks too: a conditional update ("stock > 0") prevents overselling, and a unique
    index rejects a user's second order. With these checks on, every route sold ${sold} vouchers.
 4. On the queued route, a Redis script (the gate) accepts or rejects each order at once, and a worker
-   saves it later. To compare speed, each route ran ${rounds} more sales, with ${speedSale.users} users and a voucher for each:
+   saves it later. To compare speed, each route ran ${rounds} more sales, with ${speedSale.users} users and ${speedSale.stock} vouchers:
 
 ${speedTable(speed)}
 
-   Half of the responses arrived within the median wait, and 99% within the p99 wait.
+   Half of the responses arrived within the median wait, and 99% within the p99 wait. The last column is
+   the mean of the sales. "Not renewed" means that the lock expires after a fixed time, even during the work.
    The queued route sent ${faster.toFixed(1)} times as many responses a second as @Locked.
-   The mutex needs no Redis, but in step 3 the database rolled back ${orders(guarded['in-process'].indexHits)} that it let through.
+   The mutex needs no Redis, but in step 3 the unique index had to reject ${orders(guarded['in-process'].indexHits)} that it let through.
 5. @CronLocked lets one node run a scheduled task each time it is due (a tick). On three nodes,
    the task had ${cron.ticks} ticks, and ran ${cron.runs} times in total.
-6. A lock expires when its holder stops renewing it; that time is its lease. The demo killed a holder
+6. A lock has a lease: the time after which it expires, unless its holder renews it. The demo killed a holder
    with a lease of ${seconds(takeover.ttl)}, and a waiting process got the lock ${seconds(takeover.ms)} later.
 7. The demo killed ${killedRun.killed} while it ran the scheduled task, whose lease is ${seconds(killedRun.ttl)}.
    ${seconds(killedRun.ms)} later, ${killedRun.finishedBy} ran the same tick again (attempt ${killedRun.attempt}) and finished it.
