@@ -3,15 +3,15 @@ import { startRedis } from '../../scripts/lib/servers.mjs';
 import { PageStream } from '../dashboard/support/page-stream.js';
 import { dailyTask } from '../support/daily-task.js';
 import { LockFixture } from '../support/lock-fixture.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedis, describeWithRedisServer, testWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { cli, cliJson, cliToHead, runDoctor } from './support/cli.js';
 import { RunningProgram } from './support/running-program.js';
 
 // Each call starts a process, so the details of each command are in the long suite.
-describeWithRedisServer('The command line', () => {
+describeWithRedis('The command line', () => {
   const fixture = LockFixture.use();
-  const flags = (): string[] => ['--url', fixture.server.url, '--prefix', fixture.prefix];
+  const flags = (): string[] => ['--url', fixture.url, '--prefix', fixture.prefix];
 
   test('shows a lock, and releases it', async () => {
     const held = await fixture.client().acquire('order:7');
@@ -49,7 +49,7 @@ describeWithRedisServer('The command line', () => {
     expect((await cli(['--version'])).stdout).toBe(`${version}\n`);
   });
 
-  test('reports a server that evicts locks with the doctor command', async () => {
+  testWithRedisServer('reports a server that evicts locks with the doctor command', async () => {
     const server = await fixture.ownRedis('--maxmemory', '100mb', '--maxmemory-policy', 'allkeys-lru');
     const { code, findings } = await runDoctor(['--url', server.url]);
     expect(findings).toContainEqual(expect.stringMatching(/^FAIL .*allkeys-lru/));

@@ -6,13 +6,13 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { connected } from '../support/connected.js';
 import { dailyTask } from '../support/daily-task.js';
 import { LockFixture } from '../support/lock-fixture.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../support/redis.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 
 /** The application's own context, like a tracer's or a tenant's. */
 const request = new AsyncLocalStorage<string>();
 
-describeWithRedisServer("The application's async context", () => {
+describeWithRedis("The application's async context", () => {
   const fixture = LockFixture.use();
   /** The library's commands, each with the request that a tracer would file it under. */
   let sent: { text: string; by: string | undefined }[] = [];
@@ -40,13 +40,16 @@ describeWithRedisServer("The application's async context", () => {
     return locks;
   }
 
-  test('does not reach the connections of a client that a request has created, nor their reconnects', async () => {
-    await client();
-    const handshakes = sendersOf('info').length;
-    await fixture.redis.call('client', 'kill', 'type', 'normal');
-    await untilSent('info', handshakes + 1);
-    expect(sentInRequests()).toEqual([]);
-  });
+  testWithRedisServer(
+    'does not reach the connections of a client that a request has created, nor their reconnects',
+    async () => {
+      await client();
+      const handshakes = sendersOf('info').length;
+      await fixture.redis.call('client', 'kill', 'type', 'normal');
+      await untilSent('info', handshakes + 1);
+      expect(sentInRequests()).toEqual([]);
+    },
+  );
 
   test("stays with a caller's own acquire and release, also while another command is in flight", async () => {
     const locks = await client();
@@ -101,7 +104,7 @@ describeWithRedisServer("The application's async context", () => {
     expect(sendersOf(key('a')).filter((by) => by === 'first')).toHaveLength(1);
   });
 
-  test('does not reach the retries of a release', async () => {
+  testWithRedisServer('does not reach the retries of a release', async () => {
     const { proxy, client: locks } = await fixture.clientBehindProxy({ commandTimeout: '2s' });
     await locks.run('first', () => undefined);
     const lock = await locks.acquire('a');

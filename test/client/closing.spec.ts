@@ -5,10 +5,10 @@ import { dailyTask } from '../support/daily-task.js';
 import { internalsOf } from '../support/internals.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
-import { describeWithRedisServer, describeWithRedis, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
+import { describeWithRedis, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
 import { deferred } from '../support/wait-for.js';
 
-describeWithRedisServer('Background work that is running while its client closes', () => {
+describeWithRedis('Background work that is running while its client closes', () => {
   const fixture = LockFixture.use();
 
   test('has its next command rejected at once, so that no timeout keeps the process alive', async () => {

@@ -2,18 +2,18 @@ import { expect, test } from '@jest/globals';
 import { createLockClient, type RedisLockModuleConfig } from 'nestjs-redis-lock';
 import { thrownBy } from '../support/outcomes.js';
 import { LockFixture } from '../support/lock-fixture.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../support/redis.js';
 
-describeWithRedisServer('Options that are strings from the environment', () => {
+describeWithRedis('Options that are strings from the environment', () => {
   const fixture = LockFixture.use();
 
-  test('a URL with a query connects, and its typo is logged once', async () => {
+  testWithRedisServer('a URL with a query connects, and its typo is logged once', async () => {
     const connection = ` ${fixture.server.url}?tls=false&connectTimeout=5000&pasword=x\r`;
     expect(await fixture.client({ connection }).run('order', () => 'ran')).toBe('ran');
     expect(fixture.warnings.filter((text) => text.includes('"pasword"'))).toHaveLength(1);
   });
 
-  test('db: NaN is rejected, unless locks are off', async () => {
+  testWithRedisServer('db: NaN is rejected, unless locks are off', async () => {
     const connection = { host: '127.0.0.1', port: fixture.server.port, db: NaN };
     expect(() => fixture.client({ connection })).toThrow('"db" must be a whole number');
     expect(await fixture.client({ connection, enabled: 'false' as never }).run('order', () => 'ran')).toBe('ran');
@@ -88,7 +88,7 @@ describeWithRedisServer('Options that are strings from the environment', () => {
     },
   );
 
-  test('the types and the client accept every value as a string', async () => {
+  testWithRedisServer('the types and the client accept every value as a string', async () => {
     const env: Record<string, string | undefined> = { PORT: String(fixture.server.port), TIME: '1m', NO: 'false' };
     const options: RedisLockModuleConfig = {
       connection: { host: '127.0.0.1', port: env['PORT'], db: env['UNSET'], tls: env['NO'] },

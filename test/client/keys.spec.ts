@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { LockArgumentError, lockKey, type LockKey } from 'nestjs-redis-lock/core';
 import { connected } from '../support/connected.js';
 import { rejection } from '../support/outcomes.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../support/redis.js';
 import { LockFixture } from '../support/lock-fixture.js';
 
 /** All different; each pair that looks alike is a pair of two locks. */
@@ -19,7 +19,7 @@ const keys = [
   'x'.repeat(1024), '订'.repeat(341),
 ];
 
-describeWithRedisServer('Input: keys', () => {
+describeWithRedis('Input: keys', () => {
   const fixture = LockFixture.use();
 
   test('every string names a separate lock, the same for all clients, and all can be held at once', async () => {
@@ -76,7 +76,7 @@ describeWithRedisServer('Input: keys', () => {
     await fixture.expectNothingLeft();
   });
 
-  test.each([
+  testWithRedisServer.each([
     ['10 kB', 'x'.repeat(10 * 1024), /10240 bytes.*1024/],
     ['1,025 bytes in fewer characters', '订'.repeat(341) + 'xx', /1025 bytes.*1024/],
     ['empty', '', /empty/],

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { createLockClient, MemoryLockStore, type LockClient, type LockHandle } from 'nestjs-redis-lock/core';
 import type { LockStore } from 'nestjs-redis-lock/store';
 import { LockFixture } from '../support/lock-fixture.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedis } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 
 const KEEP = { keep: '1m' } as const;
@@ -12,7 +12,7 @@ function storeOf(locks: LockClient): LockStore {
   return (Reflect.get(locks, 'deps') as { store: LockStore }).store;
 }
 
-describeWithRedisServer('The "keep" reservation of a shared hold', () => {
+describeWithRedis('The "keep" reservation of a shared hold', () => {
   const fixture = LockFixture.use();
 
   function inMemory(): LockClient {

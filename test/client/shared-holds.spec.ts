@@ -5,11 +5,11 @@ import { documentedPermissions, makeUser, refusals } from '../support/acl.js';
 import { expectBetween, certain } from '../support/bounds.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { timed, rejection } from '../support/outcomes.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../support/redis.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 
-describeWithRedisServer('Shared holds', () => {
+describeWithRedis('Shared holds', () => {
   const fixture = LockFixture.use();
 
   function twoNodes(): [LockClient, LockClient] {
@@ -172,7 +172,7 @@ describeWithRedisServer('Shared holds', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('needs no more than the documented rights', async () => {
+  testWithRedisServer('needs no more than the documented rights', async () => {
     await makeUser([fixture.server], 'joiner', documentedPermissions(fixture.prefix));
     const connection = { host: '127.0.0.1', port: fixture.server.port, username: 'joiner', password: 'secret' };
     const [mine, theirs] = [fixture.client({ connection }), fixture.client({ connection })];
@@ -186,17 +186,20 @@ describeWithRedisServer('Shared holds', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('join throws LockUnavailableError if Redis is unreachable, and leaves nothing behind', async () => {
-    const [mine] = twoNodes();
-    const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
-    const lock = await mine.acquire('order');
-    proxy.hold('answers', 'messages');
-    await expect(client.join(lock.serialize())).rejects.toMatchObject({ code: 'LOCK_UNAVAILABLE' });
-    proxy.release('answers', 'messages');
-    await waitFor(async () => (await holds()) === 1);
-    await lock.release();
-    await fixture.expectNothingLeft();
-  });
+  testWithRedisServer(
+    'join throws LockUnavailableError if Redis is unreachable, and leaves nothing behind',
+    async () => {
+      const [mine] = twoNodes();
+      const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
+      const lock = await mine.acquire('order');
+      proxy.hold('answers', 'messages');
+      await expect(client.join(lock.serialize())).rejects.toMatchObject({ code: 'LOCK_UNAVAILABLE' });
+      proxy.release('answers', 'messages');
+      await waitFor(async () => (await holds()) === 1);
+      await lock.release();
+      await fixture.expectNothingLeft();
+    },
+  );
 });
 
 describe('The leases of shared holds', () => {

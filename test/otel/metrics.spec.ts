@@ -8,12 +8,12 @@ import { readPage } from '../docs/pages.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { untilQueued } from '../support/queue.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../support/redis.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 import { OtelSdk } from './otel-sdk.js';
 import { ALERTS, alertQueries } from './promql.js';
 
-describeWithRedisServer('The metrics of locks', () => {
+describeWithRedis('The metrics of locks', () => {
   const fixture = LockFixture.use();
   const sdk = OtelSdk.use();
   const untilIs = (metric: string, value: number): Promise<true> =>
@@ -98,7 +98,7 @@ describeWithRedisServer('The metrics of locks', () => {
     expect(await sdk.value('hold.count')).toBe(0);
   });
 
-  test('record renewals, including failed ones', async () => {
+  testWithRedisServer('record renewals, including failed ones', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ telemetry: sdk.telemetry() });
     const lock = await client.acquire('order:7', { ttl: '9s' });
     proxy.refuse();
@@ -183,7 +183,7 @@ describeWithRedisServer('The metrics of locks', () => {
     expect(await sdk.value('task.runs', { outcome: 'failed', retry: true })).toBe(1);
   });
 
-  test('record a client that cannot reach Redis', async () => {
+  testWithRedisServer('record a client that cannot reach Redis', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ telemetry: sdk.telemetry() });
     await client.acquire('order:7', { ttl: '30s' });
     expect([await sdk.value('degraded'), await sdk.value('renewal.lag')]).toEqual([0, 0]);

@@ -6,14 +6,14 @@ import { NestFixture } from '../nest/support/nest-fixture.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { untilQueued } from '../support/queue.js';
-import { describeWithRedisServer, describeWithRedis } from '../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../support/redis.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
 import { waitFor } from '../support/wait-for.js';
 import { OtelSdk } from './otel-sdk.js';
 
 const HOLDER = new URL('traced-holder.mjs', import.meta.url);
 
-describeWithRedisServer('The spans of locks', () => {
+describeWithRedis('The spans of locks', () => {
   const fixture = LockFixture.use();
   const sdk = OtelSdk.use();
 
@@ -71,7 +71,7 @@ describeWithRedisServer('The spans of locks', () => {
     expect(fixture.warnings).toEqual([]);
   });
 
-  test('record a failed renewal and a loss', async () => {
+  testWithRedisServer('record a failed renewal and a loss', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ telemetry: sdk.telemetry() });
     await client.acquire('order:7', { ttl: '2s' });
     proxy.refuse();

@@ -2,30 +2,44 @@ import { afterAll, beforeAll, beforeEach } from '@jest/globals';
 import type { Redis, RedisOptions } from 'ioredis';
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
 import { Network } from '../../scripts/lib/network.mjs';
-import { startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
+import { findRedisServer, startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
 import { ChildProcess } from './child-process.js';
 import { CommandLog } from './command-log.js';
 import { connected } from './connected.js';
 import { RedisFixture } from './redis-fixture.js';
-import { newRedis, LONG_COMMAND_TIMEOUT } from './redis.js';
+import { newRedis, LONG_COMMAND_TIMEOUT, sharedRedisUrl } from './redis.js';
 
-/** A private Redis for the tests of one `describe`, and clients of it. */
+/**
+ * A private Redis for the tests of one `describe`, and clients of it. Where Redis isn't installed, it uses the one at
+ * `REDIS_URL`, so mark what needs a private one with `describeWithRedisServer` or `testWithRedisServer`.
+ */
 export class LockFixture extends RedisFixture {
-  server!: RedisServer;
   /** A plain client of that Redis, for inspecting and changing its data. */
   redis!: Redis;
+  private privateServer: RedisServer | undefined;
 
   protected constructor() {
-    super(() => ({ connection: this.server.url, commandTimeout: LONG_COMMAND_TIMEOUT }));
+    super(() => ({ connection: this.url, commandTimeout: LONG_COMMAND_TIMEOUT }));
     beforeAll(async () => {
-      this.server = await startRedis();
-      this.redis = newRedis(this.server.url);
+      if (findRedisServer()) this.privateServer = await startRedis();
+      this.redis = newRedis(this.url);
+      // The server may be someone's own.
+      for (const name of this.privateServer ? [] : ['acl', 'call', 'config', 'flushall', 'flushdb', 'script'])
+        Reflect.set(this.redis, name, needsPrivateServer);
     });
-    beforeEach(async () => this.redis.flushall());
+    beforeEach(async () => this.privateServer && this.redis.flushall());
     afterAll(async () => {
       this.redis.disconnect();
-      await this.server.stop();
+      await this.privateServer?.stop();
     });
+  }
+
+  get server(): RedisServer {
+    return this.privateServer ?? needsPrivateServer();
+  }
+
+  get url(): string {
+    return this.privateServer?.url ?? sharedRedisUrl();
   }
 
   static use(): LockFixture {
@@ -51,7 +65,7 @@ export class LockFixture extends RedisFixture {
   }
 
   /** An ioredis client such as a user would pass in. It is closed after the test. */
-  userClient(options: RedisOptions = {}, url = this.server.url): Redis {
+  userClient(options: RedisOptions = {}, url = this.url): Redis {
     const redis = newRedis(url, options);
     redis.on('error', () => {});
     this.closeLater(() => redis.status === 'end' || redis.disconnect());
@@ -60,7 +74,7 @@ export class LockFixture extends RedisFixture {
 
   /** Runs a script in a child process, which is killed after the test if it is still running. */
   process(script: URL, config: object, env?: NodeJS.ProcessEnv): ChildProcess {
-    const process = ChildProcess.start(script, { url: this.server.url, prefix: this.prefix, ...config }, env);
+    const process = ChildProcess.start(script, { url: this.url, prefix: this.prefix, ...config }, env);
     this.closeLater(() => process.kill('SIGKILL'));
     return process;
   }
@@ -85,7 +99,11 @@ export class LockFixture extends RedisFixture {
   }
 
   override async clear(): Promise<void> {
-    this.server.resume();
+    this.privateServer?.resume();
     await super.clear();
   }
+}
+
+function needsPrivateServer(): never {
+  throw new Error('This test needs a private Redis: declare it with testWithRedisServer');
 }

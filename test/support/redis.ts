@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { describe } from '@jest/globals';
+import { describe, test } from '@jest/globals';
 import { Redis, type RedisOptions } from 'ioredis';
 import {
   findFaketime,
@@ -47,6 +47,18 @@ export const describeWithRedisServer = describeIf(
   findRedisServer() !== undefined,
   process.env.TEST_SERVER ?? 'redis-server',
 );
+
+const withoutServer =
+  (skip: (title: string, ...rest: never[]) => void) =>
+  (title: string, ...rest: never[]): void =>
+    skip(`${title} (did not run: no ${process.env.TEST_SERVER ?? 'redis-server'})`, ...rest);
+
+/** A test inside {@link describeWithRedis} that stops, configures, monitors or proxies the server of its `LockFixture`. */
+export const testWithRedisServer = findRedisServer()
+  ? test
+  : (Object.assign(withoutServer(test.skip), {
+      each: (table: unknown[]) => withoutServer(test.skip.each(table)),
+    }) as unknown as typeof test);
 
 /** A `describe` whose tests use `emptyDatabase`, on MariaDB or MySQL. */
 export const describeWithMariadb = describeIf(

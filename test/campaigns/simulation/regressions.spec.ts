@@ -5,7 +5,7 @@ import { leaseNow } from '../../../libs/redis-lock/src/store/memory/lease-clock.
 import { StoreFixture } from '../../store/redis/store-fixture.js';
 import { Link, sleep } from '../../support/link.js';
 import { withFakeTimers } from '../../support/no-time.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 
 const logger = { warn: (): void => undefined };
 
@@ -86,7 +86,7 @@ describe('Bugs that random runs found', () => {
     }));
 });
 
-describeWithRedisServer('Expiring a grant manually keeps the other waiters in the queue', () => {
+describeWithRedis('Expiring a grant manually keeps the other waiters in the queue', () => {
   const fixture = StoreFixture.use();
 
   test.each([1, 3])('in Redis, with %d permits', async (limit) => {

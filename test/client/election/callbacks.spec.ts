@@ -3,11 +3,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { type Election, LockArgumentError, LockShutdownError, type ElectionOptions } from 'nestjs-redis-lock/core';
 import { recordEvents } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';
 import { ElectionFixture } from './election-fixture.js';
 
-describeWithRedisServer('The callbacks of an election', () => {
+describeWithRedis('The callbacks of an election', () => {
   const fixture = ElectionFixture.use();
 
   test('keep the lock until both have settled', async () => {
@@ -120,7 +120,7 @@ describeWithRedisServer('The callbacks of an election', () => {
   });
 });
 
-describeWithRedisServer('An election', () => {
+describeWithRedis('An election', () => {
   const fixture = ElectionFixture.use();
 
   test('that ends on close() notifies the leader, lets it acquire other locks, and elects the next candidate at once', async () => {

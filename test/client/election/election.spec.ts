@@ -5,12 +5,12 @@ import { makeLost } from 'nestjs-redis-lock/testing';
 import { expectBetween, certain } from '../../support/bounds.js';
 import { recordEvents } from '../../support/outcomes.js';
 import { untilQueued } from '../../support/queue.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 import { ElectionFixture } from './election-fixture.js';
 
-describeWithRedisServer('Leader election', () => {
+describeWithRedis('Leader election', () => {
   const fixture = ElectionFixture.use();
 
   test('elects one of several candidates, and the next one with a higher token when the leader stops', async () => {
@@ -79,19 +79,22 @@ describeWithRedisServer('Leader election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('revokes a leader at the end of its lease while Redis is unreachable, and elects it again afterwards', async () => {
-    const { client, proxy } = await fixture.clientBehindProxy();
-    const a = fixture.candidate('a', client, { ttl: '2s' });
-    await fixture.happened('a elected');
-    proxy.refuse();
-    proxy.cut();
-    await fixture.happened('a expired');
-    expect(a.isLeader).toBe(false);
-    await proxy.accept();
-    await fixture.happened('a elected', 2);
-    await a.stop();
-    await fixture.expectNothingLeft();
-  });
+  testWithRedisServer(
+    'revokes a leader at the end of its lease while Redis is unreachable, and elects it again afterwards',
+    async () => {
+      const { client, proxy } = await fixture.clientBehindProxy();
+      const a = fixture.candidate('a', client, { ttl: '2s' });
+      await fixture.happened('a elected');
+      proxy.refuse();
+      proxy.cut();
+      await fixture.happened('a expired');
+      expect(a.isLeader).toBe(false);
+      await proxy.accept();
+      await fixture.happened('a elected', 2);
+      await a.stop();
+      await fixture.expectNothingLeft();
+    },
+  );
 
   test('warns once if the election cannot be won, and keeps retrying', async () => {
     const client = fixture.client({ backoff: { initial: 10, max: 20 } });

@@ -3,11 +3,11 @@ import { LockLostError } from 'nestjs-redis-lock/core';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { counted } from './counted.js';
 
-describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
+describeWithRedis('Idempotent calls that fail or lose their lock', () => {
   const fixture = LockFixture.use();
 
   test('store nothing if the work throws, rethrow its error, and run again on the next call', async () => {
@@ -35,7 +35,7 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(fixture.warnings).toEqual([expect.stringMatching(new RegExp(`RESULT_EMPTIED.*"label:1".* ${type},`))]);
   });
 
-  test('count as done if Redis refuses the result as too large', async () => {
+  testWithRedisServer('count as done if Redis refuses the result as too large', async () => {
     await fixture.redis.config('SET', 'proto-max-bulk-len', '1mb');
     const client = fixture.client({ ttl: '6s' });
     expect(await client.idempotent('export', () => 'x'.repeat(1.1e6), { maxBytes: 2e6 })).toHaveLength(1.1e6);
@@ -99,7 +99,7 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(await one.idempotent('pay', () => 'third')).toBe('successor');
   });
 
-  test('store the result again if the reply is lost, and run the work only once', async () => {
+  testWithRedisServer('store the result again if the reply is lost, and run the work only once', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const { work, runs } = counted((run) => {
       proxy.dropAnswer();
@@ -110,7 +110,7 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(runs()).toBe(1);
   });
 
-  test('store the result once Redis is back, if the lock is still held', async () => {
+  testWithRedisServer('store the result once Redis is back, if the lock is still held', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: '2s' });
     const { work, runs } = counted((run) => {
       proxy.refuse();
@@ -125,25 +125,31 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(runs()).toBe(1);
   });
 
-  test('throw LockLostError with the result if Redis stays unreachable until the lease expires', async () => {
-    const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: '1s' });
-    const call = client.idempotent('pay', () => (proxy.close(), 'done'), { ttl: '2s' });
-    expect(await rejection(call)).toMatchObject({ code: 'LOCK_LOST', reason: 'expired', result: 'done' });
-  });
+  testWithRedisServer(
+    'throw LockLostError with the result if Redis stays unreachable until the lease expires',
+    async () => {
+      const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: '1s' });
+      const call = client.idempotent('pay', () => (proxy.close(), 'done'), { ttl: '2s' });
+      expect(await rejection(call)).toMatchObject({ code: 'LOCK_LOST', reason: 'expired', result: 'done' });
+    },
+  );
 
-  test('fail before the work, and free the lock, if the stored result is forbidden or of the wrong type', async () => {
-    const { prefix } = fixture;
-    const username = `limited-${prefix}`;
-    const keys = ['fence', '{pay}', '{pay}:queue'].map((name) => `~${prefix}:${name}`);
-    await fixture.redis.acl('SETUSER', username, 'on', '>secret', '+@all', 'allchannels', ...keys);
-    const { port } = fixture.server;
-    const limited = fixture.client({ connection: { host: '127.0.0.1', port, username, password: 'secret' } });
-    const { work, runs } = counted(() => 1);
-    const error = await rejection(limited.idempotent('pay', work));
-    expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', message: expect.stringMatching(/lacks a permission/) });
-    await fixture.redis.rpush(`${fixture.redisKey('pay')}:answer`, 'of somebody else');
-    expect(await rejection(fixture.client().idempotent('pay', work))).toMatchObject({ code: 'LOCK_UNAVAILABLE' });
-    expect(runs()).toBe(0);
-    expect(await fixture.isFree('pay')).toBe(true);
-  });
+  testWithRedisServer(
+    'fail before the work, and free the lock, if the stored result is forbidden or of the wrong type',
+    async () => {
+      const { prefix } = fixture;
+      const username = `limited-${prefix}`;
+      const keys = ['fence', '{pay}', '{pay}:queue'].map((name) => `~${prefix}:${name}`);
+      await fixture.redis.acl('SETUSER', username, 'on', '>secret', '+@all', 'allchannels', ...keys);
+      const { port } = fixture.server;
+      const limited = fixture.client({ connection: { host: '127.0.0.1', port, username, password: 'secret' } });
+      const { work, runs } = counted(() => 1);
+      const error = await rejection(limited.idempotent('pay', work));
+      expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', message: expect.stringMatching(/lacks a permission/) });
+      await fixture.redis.rpush(`${fixture.redisKey('pay')}:answer`, 'of somebody else');
+      expect(await rejection(fixture.client().idempotent('pay', work))).toMatchObject({ code: 'LOCK_UNAVAILABLE' });
+      expect(runs()).toBe(0);
+      expect(await fixture.isFree('pay')).toBe(true);
+    },
+  );
 });

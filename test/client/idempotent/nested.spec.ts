@@ -3,11 +3,11 @@ import { LockLostError, LockShutdownError, LockTimeoutError } from 'nestjs-redis
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';
 import { counted } from './counted.js';
 
-describeWithRedisServer('Nested idempotent calls', () => {
+describeWithRedis('Nested idempotent calls', () => {
   const fixture = LockFixture.use();
 
   test('with the same key, as with super.pay(), are part of the outer call, whose result is stored', async () => {

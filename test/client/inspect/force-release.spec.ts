@@ -3,11 +3,11 @@ import { StoreFixture } from '../../store/redis/store-fixture.js';
 import { expectBetween } from '../../support/bounds.js';
 import { aborted, recordEvents, rejection } from '../../support/outcomes.js';
 import { inboxOf, openInboxes, queueOf, untilListening, untilQueued } from '../../support/queue.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
-describeWithRedisServer('forceRelease', () => {
+describeWithRedis('forceRelease', () => {
   const fixture = StoreFixture.use();
 
   test.each([{}, { permits: 1 }])("ends the client's own hold at once, before it has subscribed: %j", async (kind) => {

@@ -5,10 +5,10 @@ import { WithoutAdmin } from '../../store/contract/partial-stores.js';
 import { StoreFixture } from '../../store/redis/store-fixture.js';
 import { rejection } from '../../support/outcomes.js';
 import { openInboxes, untilListening, untilQueued } from '../../support/queue.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 
-describeWithRedisServer('inspect', () => {
+describeWithRedis('inspect', () => {
   const fixture = StoreFixture.use();
   const free = {
     kind: undefined,

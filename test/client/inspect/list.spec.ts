@@ -6,10 +6,10 @@ import { documentedPermissions, makeUser, refusals } from '../../support/acl.js'
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';
 import { untilQueued } from '../../support/queue.js';
-import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
+import { describeWithRedis, LONG_COMMAND_TIMEOUT, testWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 
-describeWithRedisServer('list', () => {
+describeWithRedis('list', () => {
   const fixture = LockFixture.use();
 
   /** Writes locks as another process would. */
@@ -35,31 +35,34 @@ describeWithRedisServer('list', () => {
     return pages;
   }
 
-  test('lists each lock exactly once with Redlock, although a server comes back between two pages', async () => {
-    const nodes = await startNodes(3);
-    fixture.closeLater(async () => Promise.all(nodes.map(async (node) => node.stop())));
-    const urls = nodes.map(({ url }) => url);
-    const options = {
-      connection: undefined,
-      nodes: urls,
-      nodeTimeout: '1s',
-      commandTimeout: LONG_COMMAND_TIMEOUT,
-    } as const;
-    const keys = ['order:1', 'order:2', 'order:3'];
-    for (const key of keys) await fixture.client(options).acquire(key, { ttl: '5m', wait: '10s' });
-    nodes[0]?.pause();
-    const client = fixture.client(options);
-    const { locks, cursor } = await client.list({ limit: 1 });
-    nodes[0]?.resume();
-    await waitFor(async () => (await client.health()).status === 'up');
-    const found = [...locks];
-    for (let next = cursor; next !== undefined;) {
-      const page = await client.list({ limit: 1, cursor: next });
-      found.push(...page.locks);
-      next = page.cursor;
-    }
-    expect(found.map(({ key }) => key).sort()).toEqual(keys);
-  });
+  testWithRedisServer(
+    'lists each lock exactly once with Redlock, although a server comes back between two pages',
+    async () => {
+      const nodes = await startNodes(3);
+      fixture.closeLater(async () => Promise.all(nodes.map(async (node) => node.stop())));
+      const urls = nodes.map(({ url }) => url);
+      const options = {
+        connection: undefined,
+        nodes: urls,
+        nodeTimeout: '1s',
+        commandTimeout: LONG_COMMAND_TIMEOUT,
+      } as const;
+      const keys = ['order:1', 'order:2', 'order:3'];
+      for (const key of keys) await fixture.client(options).acquire(key, { ttl: '5m', wait: '10s' });
+      nodes[0]?.pause();
+      const client = fixture.client(options);
+      const { locks, cursor } = await client.list({ limit: 1 });
+      nodes[0]?.resume();
+      await waitFor(async () => (await client.health()).status === 'up');
+      const found = [...locks];
+      for (let next = cursor; next !== undefined;) {
+        const page = await client.list({ limit: 1, cursor: next });
+        found.push(...page.locks);
+        next = page.cursor;
+      }
+      expect(found.map(({ key }) => key).sort()).toEqual(keys);
+    },
+  );
 
   test.each([1, 97, 1_000])('lists each of many locks exactly once, on full pages of %d', async (limit) => {
     const count = limit === 1 ? 300 : 5_000;
@@ -158,7 +161,7 @@ describeWithRedisServer('list', () => {
     });
   });
 
-  test('needs SCAN in addition to the documented rights, unlike inspect and forceRelease', async () => {
+  testWithRedisServer('needs SCAN in addition to the documented rights, unlike inspect and forceRelease', async () => {
     const rights = documentedPermissions(fixture.prefix);
     await makeUser([fixture.server], 'locks', rights);
     await makeUser([fixture.server], 'admin', [...rights, '+scan']);

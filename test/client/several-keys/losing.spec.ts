@@ -4,13 +4,13 @@ import { LockLostError, LockShutdownError } from 'nestjs-redis-lock/core';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents, rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 
-describeWithRedisServer('Several keys, on a loss or at the end of their lease,', () => {
+describeWithRedis('Several keys, on a loss or at the end of their lease,', () => {
   const fixture = LockFixture.use();
 
-  test('are still acquired if the connection breaks during the attempt', async () => {
+  testWithRedisServer('are still acquired if the connection breaks during the attempt', async () => {
     const { client, proxy } = await fixture.clientBehindProxy();
     proxy.dropAnswer();
     const lock = await client.acquire(['a', 'b'], { wait: '20s' });

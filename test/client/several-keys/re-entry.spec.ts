@@ -4,12 +4,12 @@ import { makeLost } from 'nestjs-redis-lock/testing';
 import { expectBetween } from '../../support/bounds.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents, rejection, timed } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { deferred } from '../../support/wait-for.js';
 import { Inside } from './opposed.js';
 
-describeWithRedisServer('Several keys inside other locks', () => {
+describeWithRedis('Several keys inside other locks', () => {
   const fixture = LockFixture.use();
 
   test('re-enter the key that the caller holds, and acquire the others', async () => {

@@ -13,11 +13,11 @@ import { expectBetween, certain } from '../../support/bounds.js';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents, rejection, timed } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
-describeWithRedisServer('Several keys at once', () => {
+describeWithRedis('Several keys at once', () => {
   const fixture = LockFixture.use();
 
   test('are held together, by one handle, and released together', async () => {

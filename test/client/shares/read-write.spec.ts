@@ -4,7 +4,7 @@ import { expectBetween } from '../../support/bounds.js';
 import type { ClientFixture } from '../../support/client-fixture.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 import { haveListened } from './listening.js';
@@ -17,7 +17,7 @@ async function queued(lock: ReadWriteLock, count: number): Promise<void> {
   await waitFor(async () => (await lock.inspect()).queued === count);
 }
 
-describeWithRedisServer('A read/write lock', () => {
+describeWithRedis('A read/write lock', () => {
   const fixture = LockFixture.use();
 
   const twoNodes = () => locksOf(fixture);

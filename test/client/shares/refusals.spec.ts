@@ -2,10 +2,10 @@ import { expect, test } from '@jest/globals';
 import { LockArgumentError, LockUnavailableError } from 'nestjs-redis-lock/core';
 import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
 import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis, describeWithRedisServer } from '../../support/redis.js';
 import { haveListened } from './listening.js';
 
-describeWithRedisServer('A semaphore that is used wrongly', () => {
+describeWithRedis('A semaphore that is used wrongly', () => {
   const fixture = LockFixture.use();
 
   test('rejects a nested call that would exceed the limit, and admits one that fits', async () => {

@@ -4,7 +4,7 @@ import { expectBetween } from '../../support/bounds.js';
 import type { ClientFixture } from '../../support/client-fixture.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { timed, rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { haveListened } from './listening.js';
@@ -16,7 +16,7 @@ function semaphoresOf(fixture: ClientFixture, permits: number): [Semaphore, Sema
   return [fixture.client().semaphore('pool', { permits }), fixture.client().semaphore('pool', { permits })];
 }
 
-describeWithRedisServer('A semaphore', () => {
+describeWithRedis('A semaphore', () => {
   const fixture = LockFixture.use();
 
   const twoNodes = (permits: number) => semaphoresOf(fixture, permits);

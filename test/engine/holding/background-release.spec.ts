@@ -4,10 +4,10 @@ import { attachLocks } from 'nestjs-redis-lock/testing';
 import { existWhileBlocked } from '../../support/blocking-exists.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 
-describeWithRedisServer("release: 'background'", () => {
+describeWithRedis("release: 'background'", () => {
   const fixture = LockFixture.use();
   const background = { release: 'background' } as const;
   const kinds = [
@@ -17,19 +17,22 @@ describeWithRedisServer("release: 'background'", () => {
     { name: 'a permit', key: 'order', options: { permits: 1 } },
   ];
 
-  test.each(kinds)('returns before $name is released, and close() waits for that', async ({ key, options }) => {
-    const { client, proxy } = await fixture.clientBehindProxy(background);
-    const released = recordEvents(client, 'released');
-    await client.run(key, () => proxy.hold('commands'), options);
-    expect(released).toEqual([]);
-    const closed = client.close();
-    expect(await fixture.isFree('order')).toBe(false);
-    proxy.release('commands');
-    await closed;
-    expect(released.map(({ outcome }) => outcome)).toEqual([key].flat().map(() => 'released'));
-    expect(fixture.warnings).toEqual([]);
-    await fixture.expectNothingLeft();
-  });
+  testWithRedisServer.each(kinds)(
+    'returns before $name is released, and close() waits for that',
+    async ({ key, options }) => {
+      const { client, proxy } = await fixture.clientBehindProxy(background);
+      const released = recordEvents(client, 'released');
+      await client.run(key, () => proxy.hold('commands'), options);
+      expect(released).toEqual([]);
+      const closed = client.close();
+      expect(await fixture.isFree('order')).toBe(false);
+      proxy.release('commands');
+      await closed;
+      expect(released.map(({ outcome }) => outcome)).toEqual([key].flat().map(() => 'released'));
+      expect(fixture.warnings).toEqual([]);
+      await fixture.expectNothingLeft();
+    },
+  );
 
   test.each(kinds)('lets the next call of the same client find $name free', async ({ key, options }) => {
     const client = fixture.client(background);
@@ -38,7 +41,7 @@ describeWithRedisServer("release: 'background'", () => {
     await fixture.expectNothingLeft();
   });
 
-  test('lets no later caller overtake a single attempt', async () => {
+  testWithRedisServer('lets no later caller overtake a single attempt', async () => {
     const { client, proxy } = await fixture.clientBehindProxy(background);
     await client.run('order', () => proxy.hold('commands'));
     const both = Promise.all([client.tryRun('order', () => 1), client.run('order', () => 2)]);
@@ -46,7 +49,7 @@ describeWithRedisServer("release: 'background'", () => {
     expect(await both).toEqual([{ ran: true, value: 1 }, 2]);
   });
 
-  test('has written the release when it returns, so the caller may block or exit', async () => {
+  testWithRedisServer('has written the release when it returns, so the caller may block or exit', async () => {
     const keys = ['order', 'stock', 'user'];
     await fixture.client(background).run(keys, () => undefined);
     expect(
@@ -57,7 +60,7 @@ describeWithRedisServer("release: 'background'", () => {
     ).toBe(0);
   });
 
-  test("honours the next call's signal and deadline while the release awaits its reply", async () => {
+  testWithRedisServer("honours the next call's signal and deadline while the release awaits its reply", async () => {
     const { client, proxy } = await fixture.clientBehindProxy({ ...background, commandTimeout: '20s' });
     const released = recordEvents(client, 'released');
     await client.run('order', () => proxy.hold('commands'));
@@ -72,7 +75,7 @@ describeWithRedisServer("release: 'background'", () => {
     await fixture.expectNothingLeft();
   });
 
-  test('works on a decorated method', async () => {
+  testWithRedisServer('works on a decorated method', async () => {
     const { client, proxy } = await fixture.clientBehindProxy();
     class Orders {
       @Locked('order', background)
@@ -101,7 +104,7 @@ describeWithRedisServer("release: 'background'", () => {
     await expect(client.run('order', work)).rejects.toThrow(LockLostError);
   });
 
-  test('does not apply to a handle or an idempotent call', async () => {
+  testWithRedisServer('does not apply to a handle or an idempotent call', async () => {
     const client = fixture.client(background);
     const lock = await client.acquire('order');
     await fixture.redis.flushall();

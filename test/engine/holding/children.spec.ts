@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { untilQueued } from '../../support/queue.js';
 import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 
-describeWithRedisServer('Re-entry: nested calls that are not awaited', () => {
+describeWithRedis('Re-entry: nested calls that are not awaited', () => {
   const fixture = LockFixture.use();
 
   test('a child that requests the lock after it has ended acquires it again', async () => {

@@ -3,7 +3,7 @@ import { LockLostError } from 'nestjs-redis-lock/core';
 import { expectBetween, certain } from '../../support/bounds.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { aborted, recordEvents, rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
@@ -118,10 +118,10 @@ describe('Holding: a lease counts from when its command was sent', () => {
   });
 });
 
-describeWithRedisServer('Holding: a lease that has ended on a real server', () => {
+describeWithRedis('Holding: a lease that has ended on a real server', () => {
   const fixture = LockFixture.use();
 
-  test('a renewal that arrives after the release does not restore the lock', async () => {
+  testWithRedisServer('a renewal that arrives after the release does not restore the lock', async () => {
     const client = fixture.client();
     const log = await fixture.commandLog();
     const lock = await client.acquire('order', { ttl: '1m', renew: 100 });
@@ -136,23 +136,26 @@ describeWithRedisServer('Holding: a lease that has ended on a real server', () =
     await fixture.expectNothingLeft();
   });
 
-  test('a renewal that arrives under the next holder leaves that holder and its lease untouched', async () => {
-    const client = fixture.client();
-    const log = await fixture.commandLog();
-    const lock = await client.acquire('order', { ttl: '1m', renew: 100 });
-    await waitFor(async () => (await log.count('renew')) > 0);
-    expect(await lock.release()).toBe('released');
-    const next = await client.acquire('order', { ttl: 30_000, renew: false });
-    const before = await fixture.redis.hgetall(fixture.redisKey('order'));
+  testWithRedisServer(
+    'a renewal that arrives under the next holder leaves that holder and its lease untouched',
+    async () => {
+      const client = fixture.client();
+      const log = await fixture.commandLog();
+      const lock = await client.acquire('order', { ttl: '1m', renew: 100 });
+      await waitFor(async () => (await log.count('renew')) > 0);
+      expect(await lock.release()).toBe('released');
+      const next = await client.acquire('order', { ttl: 30_000, renew: false });
+      const before = await fixture.redis.hgetall(fixture.redisKey('order'));
 
-    const renewal = (await log.calls()).findLast(({ script }) => script === 'renew');
-    const [name = '', ...args] = renewal?.command ?? [];
-    await fixture.redis.call(name, ...args);
-    expect(await fixture.redis.hgetall(fixture.redisKey('order'))).toEqual(before);
-    expect(await fixture.lease('order')).toBeLessThanOrEqual(30_000);
-    expect(await next.release()).toBe('released');
-    await fixture.expectNothingLeft();
-  });
+      const renewal = (await log.calls()).findLast(({ script }) => script === 'renew');
+      const [name = '', ...args] = renewal?.command ?? [];
+      await fixture.redis.call(name, ...args);
+      expect(await fixture.redis.hgetall(fixture.redisKey('order'))).toEqual(before);
+      expect(await fixture.lease('order')).toBeLessThanOrEqual(30_000);
+      expect(await next.release()).toBe('released');
+      await fixture.expectNothingLeft();
+    },
+  );
 
   test('extend reports a loss when the lock is missing in Redis, and the key stays free', async () => {
     const client = fixture.client();

@@ -3,7 +3,7 @@ import { LockLostError, type LockHandle } from 'nestjs-redis-lock/core';
 import { expectBetween } from '../../support/bounds.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { aborted, recordEvents, rejection, timed } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
@@ -148,7 +148,7 @@ describe('Holding: a lock that is lost', () => {
   });
 });
 
-describeWithRedisServer('Holding: a lock that is lost on a real server', () => {
+describeWithRedis('Holding: a lock that is lost on a real server', () => {
   const fixture = LockFixture.use();
 
   test('a release before the next renewal reports the loss if the key has another owner, whose lock stays untouched', async () => {

@@ -2,11 +2,11 @@ import { describe, expect, test } from '@jest/globals';
 import { currentLock, LockBusyError, LockLostError, type LockClient, type LockHandle } from 'nestjs-redis-lock/core';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { deferred } from '../../support/wait-for.js';
 
-describeWithRedisServer('Re-entry', () => {
+describeWithRedis('Re-entry', () => {
   const fixture = LockFixture.use();
 
   test('the outer call keeps the lock and continues when the inner work throws', async () => {

@@ -3,7 +3,7 @@ import { LockLostError, type LockHandle } from 'nestjs-redis-lock/core';
 import { expectBetween } from '../../support/bounds.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents, rejection, timed } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
@@ -150,7 +150,7 @@ describe('Releasing', () => {
   });
 });
 
-describeWithRedisServer('Releasing on a real server', () => {
+describeWithRedis('Releasing on a real server', () => {
   const fixture = LockFixture.use();
 
   test('a release returns lost if the lock vanished early, and leaves the new holder untouched', async () => {
@@ -167,7 +167,7 @@ describeWithRedisServer('Releasing on a real server', () => {
     await fixture.expectNothingLeft();
   });
 
-  test.each([
+  testWithRedisServer.each([
     ['an Error', new Error('Out of stock')],
     ['a text', 'Out of stock'],
     ['undefined', undefined],

@@ -6,7 +6,7 @@ import { Lease } from '../../../libs/redis-lock/src/engine/holding/hold.js';
 import { now } from '../../../libs/redis-lock/src/shared/clock.js';
 import { newPage, slotsIn, type Slot } from '../../../libs/redis-lock/src/thread/slots.js';
 import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis, describeWithRedisServer, testWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 
 describeWithRedisServer('A watchdog with a thread', () => {
@@ -41,7 +41,7 @@ test('A lease has no time left once the watchdog thread finds that the lock is g
 });
 
 // A thread can only run compiled files, so here it can't start.
-describeWithRedisServer('A watchdog whose thread cannot run', () => {
+describeWithRedis('A watchdog whose thread cannot run', () => {
   const fixture = LockFixture.use();
 
   test.each<[why: string, options: Partial<LockClientOptions>, reason: string]>([
@@ -60,7 +60,7 @@ describeWithRedisServer('A watchdog whose thread cannot run', () => {
     expect(about).toEqual([expect.stringContaining(reason)]);
   });
 
-  test('warns once if the options contain a function, and locks work as usual', async () => {
+  testWithRedisServer('warns once if the options contain a function, and locks work as usual', async () => {
     // Only the built package has the thread's file.
     const built = new URL('../../../dist/esm/core/index.js', import.meta.url);
     const { createLockClient } = (await import(built.href)) as typeof Library;

@@ -3,12 +3,12 @@ import { LockTimeoutError } from 'nestjs-redis-lock/core';
 import { STORE_TRACE_AFTER_MS } from '../../../libs/redis-lock/src/engine/observing/holder-trace.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { RecordedTelemetry } from '../../support/recorded-telemetry.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { timingOut } from '../../support/timing-out.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
-describeWithRedisServer('The trace of a holder', () => {
+describeWithRedis('The trace of a holder', () => {
   const fixture = LockFixture.use();
 
   const traceIn = async (key: string): Promise<string | null> => fixture.redis.get(`${fixture.redisKey(key)}:trace`);

@@ -3,7 +3,7 @@ import { MemoryLockStore, type LockOptions } from 'nestjs-redis-lock/core';
 import { expectBetween } from '../../support/bounds.js';
 import { internalsOf } from '../../support/internals.js';
 import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
@@ -89,7 +89,7 @@ describe('A holder that keeps its key', () => {
   });
 });
 
-describeWithRedisServer('The release that ends a keep', () => {
+describeWithRedis('The release that ends a keep', () => {
   const fixture = LockFixture.use();
 
   test('leaves the lock of a later holder alone', async () => {

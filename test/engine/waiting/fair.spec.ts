@@ -6,10 +6,10 @@ import { LockFixture } from '../../support/lock-fixture.js';
 import { MemoryFixture, outcomeOf } from '../../support/memory-fixture.js';
 import { rejection, timed } from '../../support/outcomes.js';
 import { callsOf, openInboxes, queueOf, untilQueued } from '../../support/queue.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
-describeWithRedisServer('Queue: fair: true', () => {
+describeWithRedis('Queue: fair: true', () => {
   const fixture = LockFixture.use();
 
   test('makes no local hand-over, so a caller of another client that arrived in between is not overtaken', async () => {
@@ -140,7 +140,7 @@ describe.each([
   });
 });
 
-describeWithRedisServer('A single attempt at a permit in Redis', () => {
+describeWithRedis('A single attempt at a permit in Redis', () => {
   const fixture = LockFixture.use();
 
   test('gets neither a free permit nor an expired one while a fair caller waits', async () => {

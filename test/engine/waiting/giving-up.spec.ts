@@ -3,11 +3,11 @@ import type { LockClient, LockOptions } from 'nestjs-redis-lock';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection, timed } from '../../support/outcomes.js';
 import { callsOf, openInboxes, queueOf, untilQueued } from '../../support/queue.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
-describeWithRedisServer('Queue: waiters that leave', () => {
+describeWithRedis('Queue: waiters that leave', () => {
   const fixture = LockFixture.use();
 
   test.each(['one member for all', 'fair'] as const)(
@@ -30,7 +30,7 @@ describeWithRedisServer('Queue: waiters that leave', () => {
     },
   );
 
-  test('leave the queue once a broken connection is back', async () => {
+  testWithRedisServer('leave the queue once a broken connection is back', async () => {
     const [holder, other] = [fixture.client(), fixture.client()];
     const { proxy, client } = await fixture.clientBehindProxy();
     await openInboxes(fixture, client, other);

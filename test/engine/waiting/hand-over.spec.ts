@@ -3,7 +3,7 @@ import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
 import { expectBetween } from '../../support/bounds.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { openInboxes, untilQueued } from '../../support/queue.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
 describe('Queue: hand-over within a process', () => {
@@ -81,7 +81,7 @@ describe('Queue: hand-over within a process', () => {
   });
 });
 
-describeWithRedisServer('Queue: the callers of one process on a real server', () => {
+describeWithRedis('Queue: the callers of one process on a real server', () => {
   const fixture = LockFixture.use();
 
   test('serves the waiters of other processes after at most 16 hand-overs, and tokens grow across both', async () => {

@@ -6,11 +6,11 @@ import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection, timed } from '../../support/outcomes.js';
 import { openInboxes, untilQueued } from '../../support/queue.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
-describeWithRedisServer('Acquiring: Redis is unreachable', () => {
+describeWithRedis('Acquiring: Redis is unreachable', () => {
   const fixture = LockFixture.use();
 
   test('rejects as unavailable if Redis was never reachable', async () => {
@@ -20,7 +20,7 @@ describeWithRedisServer('Acquiring: Redis is unreachable', () => {
     expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', httpStatus: 503, key: 'order' });
   });
 
-  test('rejects as unavailable while Redis is down, and acquires once it is back', async () => {
+  testWithRedisServer('rejects as unavailable while Redis is down, and acquires once it is back', async () => {
     await using server = await startRedis();
     const client = fixture.client({ connection: server.url });
     await connected(client);
@@ -34,7 +34,7 @@ describeWithRedisServer('Acquiring: Redis is unreachable', () => {
     expect(await lock.release()).toBe('released');
   });
 
-  test('releases a lock that a hanging Redis acquired anyway, as soon as Redis replies', async () => {
+  testWithRedisServer('releases a lock that a hanging Redis acquired anyway, as soon as Redis replies', async () => {
     // Only the replies hang: Redis runs the command, but the client doesn't learn of it.
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
     proxy.hold('answers', 'messages');

@@ -3,13 +3,13 @@ import { expect, test } from '@jest/globals';
 import { firstValueFrom } from 'rxjs';
 import { freePort } from '../../../scripts/lib/free-port.mjs';
 import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { runUploads, throughSubject, type Upload } from './grpc-uploads.js';
 
-describeWithRedisServer('A locked @GrpcStreamMethod', () => {
+describeWithRedis('A locked @GrpcStreamMethod', () => {
   const fixture = LockFixture.use();
   const run = async (...uploads: Upload[]) =>
-    runUploads(uploads, await freePort(), { connection: fixture.server.url, prefix: fixture.prefix });
+    runUploads(uploads, await freePort(), { connection: fixture.url, prefix: fixture.prefix });
 
   test.each(['grpc Locked', 'grpc LockedHandler', 'grpc service'])(
     'warns about lost replies if the method returns their Subject after a second: %s',

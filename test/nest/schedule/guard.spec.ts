@@ -4,10 +4,10 @@ import { currentLock, currentTask, type LockClient } from 'nestjs-redis-lock';
 import { withFrozenClock } from '../../support/frozen-clock.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { aborted, recordEvents, rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 
-describeWithRedisServer('guard', () => {
+describeWithRedis('guard', () => {
   const fixture = LockFixture.use();
 
   /** The `this` that a `cron` job passes to its onTick, for a tick that was due a moment ago. */

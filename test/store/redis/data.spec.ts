@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { RESERVED_TOKENS } from 'nestjs-redis-lock/store';
-import { describeWithRedisServer, newRedis } from '../../support/redis.js';
+import { describeWithRedis, newRedis } from '../../support/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
-describeWithRedisServer('The Redis store', () => {
+describeWithRedis('The Redis store', () => {
   const fixture = StoreFixture.use();
 
   describe('data in Redis', () => {
@@ -128,7 +128,7 @@ describeWithRedisServer('The Redis store', () => {
   });
 
   test("neither uses, changes nor closes the user's client", async () => {
-    const theirs = newRedis(fixture.server.url, { keyPrefix: 'theirs:', stringNumbers: true, lazyConnect: true });
+    const theirs = newRedis(fixture.url, { keyPrefix: 'theirs:', stringNumbers: true, lazyConnect: true });
     const options = { ...theirs.options };
     const token = await fixture.acquire('m#1', { by: fixture.open(theirs) });
     expect(await fixture.redis.hkeys(fixture.redisKey('k'))).toEqual([`m#1/${token}`]);

@@ -17,7 +17,7 @@ import { shareRenewScript } from '../../../libs/redis-lock/src/store/redis/scrip
 import { releaseScript as redlockRelease } from '../../../libs/redis-lock/src/store/redlock/scripts/release.js';
 import { renewScript as redlockRenew } from '../../../libs/redis-lock/src/store/redlock/scripts/renew.js';
 import { tokenScript } from '../../../libs/redis-lock/src/store/redlock/scripts/token.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
 
 type Call = readonly [script: Omit<Script<never, unknown>, 'args'>, ...args: (string | number)[]];
@@ -85,7 +85,7 @@ function expiringBefore(nth: number, lua: string): string {
     return {commands, reply}`;
 }
 
-describeWithRedisServer('A script whose lock expires between two of its commands', () => {
+describeWithRedis('A script whose lock expires between two of its commands', () => {
   const fixture = StoreFixture.use();
   const key = (name: string) => `${fixture.prefix}:${name}`;
 

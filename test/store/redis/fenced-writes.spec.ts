@@ -3,11 +3,11 @@ import { Cluster, type Redis } from 'ioredis';
 import { fencedDel, FencedError, fencedSet, fenceKey, LockArgumentError } from 'nestjs-redis-lock/core';
 import { startCluster } from '../../../scripts/lib/topologies/index.mjs';
 import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis, describeWithRedisServer, testWithRedisServer } from '../../support/redis.js';
 
 const neverSent = async (): Promise<never> => Promise.reject(new Error('sent'));
 
-describeWithRedisServer('A fenced write to Redis', () => {
+describeWithRedis('A fenced write to Redis', () => {
   const fixture = LockFixture.use();
   let redis: Redis;
   let key: string;
@@ -72,7 +72,7 @@ describeWithRedisServer('A fenced write to Redis', () => {
     expect([await redis.pttl(key), await redis.pttl(fenceKey(key))]).toEqual([-1, -1]);
   });
 
-  test('works after the server has flushed its scripts', async () => {
+  testWithRedisServer('works after the server has flushed its scripts', async () => {
     await fencedSet(redis, key, 'one', 5);
     await redis.script('FLUSH');
     await fencedSet(redis, key, 'two', 6);

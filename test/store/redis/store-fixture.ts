@@ -18,7 +18,7 @@ export class StoreFixture extends LockFixture {
     return (this.own ??= this.open());
   }
 
-  open(connection: RedisConnectionSource = this.server.url): RedisLockStore {
+  open(connection: RedisConnectionSource = this.url): RedisLockStore {
     const warnings = new Warnings({ warn: (message: string) => this.warnings.push(message) });
     const store = new RedisLockStore({ connection, prefix: this.prefix, commandTimeoutMs: 10_000, warnings });
     this.closeLater(async () => store.close());

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import type { LockClient, LockOptions } from 'nestjs-redis-lock';
 import { RESERVED_TOKENS, type AcquireCommand } from 'nestjs-redis-lock/store';
 import { READER, WRITER } from '../../../libs/redis-lock/src/engine/model/shares.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
 
 const KINDS: [string, AcquireCommand['share']][] = [
@@ -12,7 +12,7 @@ const KINDS: [string, AcquireCommand['share']][] = [
   ['permits', { permits: 2, limit: 5 }],
 ];
 
-describeWithRedisServer('Tokens while the counter is ahead of the clock', () => {
+describeWithRedis('Tokens while the counter is ahead of the clock', () => {
   const fixture = StoreFixture.use();
   const counter = async (): Promise<number> => Number(await fixture.redis.get(fixture.fence));
 
