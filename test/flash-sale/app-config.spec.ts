@@ -79,8 +79,8 @@ describe('A .env file', () => {
     expect(parseEnvFile(bytes)).toEqual({ PORT: '4000', NODE_NAME: 'José 项目' });
   });
 
-  test.each([text, 'export PORT = 1', 'PORT: 1'])('is refused by name if %j was appended to UTF-16', (line) => {
-    const bytes = Buffer.concat([Buffer.from('\ufeff# The shop\r\n', 'utf16le'), Buffer.from(line)]);
+  test.each([text, '\n  export PORT = 1', 'PORT: 1'])('is refused by name if %j was appended to UTF-16', (line) => {
+    const bytes = Buffer.concat([Buffer.from('\ufeff# The shop', 'utf16le'), Buffer.from(line)]);
     expect(() => parseEnvFile(bytes)).toThrow('.env has an unknown or mixed encoding');
   });
 

@@ -1,26 +1,37 @@
-import { ValidationPipe } from '@nestjs/common';
+import { BadRequestException, ValidationPipe, type ValidationPipeOptions } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { expect, test } from '@jest/globals';
 import request from 'supertest';
 import { StockController } from '../../apps/flash-sale/src/stock/stock.controller.js';
 import { StockService } from '../../apps/flash-sale/src/stock/stock.service.js';
 
-test('a copied route takes what the global pipe of its app has converted', async () => {
+/** Posts a form to the stock route, in an app with its own global pipe. */
+async function deduct(id: string, options: ValidationPipeOptions) {
   const providers = [{ provide: StockService, useValue: { deduct: (...args: number[]) => args } }];
   const module = await Test.createTestingModule({ controllers: [StockController], providers }).compile();
-  const pipe = new ValidationPipe({ transform: true, transformOptions: { enableImplicitConversion: true } });
-  const app = module.createNestApplication().useGlobalPipes(pipe);
+  const app = module.createNestApplication().useGlobalPipes(new ValidationPipe(options));
   await app.listen(0, '127.0.0.1');
-  const deduct = async (id: string) =>
-    (
-      await request(await app.getUrl())
-        .post(`/stock/${id}/deduct`)
-        .send('quantity=2')
-    ).body;
   try {
-    expect(await deduct('7')).toEqual({ stock: [7, 2] });
-    expect(await deduct('7.5')).toMatchObject({ message: 'productId must be a positive integer' });
+    return (await request(app.getHttpServer()).post(`/stock/${id}/deduct`).send('quantity=2')).body;
   } finally {
     await app.close();
   }
+}
+
+test('a copied route takes what the global pipe of its app has converted', async () => {
+  const options = { transform: true, transformOptions: { enableImplicitConversion: true } };
+  expect(await deduct('7', options)).toEqual({ stock: [7, 2] });
+  expect(await deduct('7.5', options)).toMatchObject({ message: 'productId must be a positive integer' });
+});
+
+test("a copied route keeps validation errors that aren't text", async () => {
+  const body = await deduct('7', { exceptionFactory: (errors) => new BadRequestException(errors) });
+  expect(body).toMatchObject({ message: [{ property: 'quantity' }] });
+});
+
+test("a copied route asks for JSON without changing its app's own response object", async () => {
+  const response = { code: 1, message: ['Invalid'] };
+  const body = await deduct('7', { exceptionFactory: () => new BadRequestException(response) });
+  expect(body).toEqual({ code: 1, message: [expect.stringContaining('must be JSON')] });
+  expect(response.message).toEqual(['Invalid']);
 });

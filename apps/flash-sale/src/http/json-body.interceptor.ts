@@ -15,7 +15,10 @@ export class JsonBodyInterceptor implements NestInterceptor {
 
 /** Rewords a failed validation, which is the only 400 with a list of messages. The error keeps its class and fields. */
 function blameContentType(error: unknown): void {
-  const response = (error instanceof BadRequestException ? error.getResponse() : {}) as { message?: unknown };
-  if (Array.isArray(response.message))
-    response.message = ['The body must be JSON, with the header Content-Type: application/json'];
+  if (!(error instanceof BadRequestException)) return;
+  const response = error.getResponse() as { message?: unknown };
+  if (!Array.isArray(response.message) || typeof response.message[0] !== 'string') return;
+  const message = ['The body must be JSON, with the header Content-Type: application/json'];
+  // A copy, because an app may use one response object for all its errors.
+  Object.assign(error, { response: { ...response, message } });
 }
