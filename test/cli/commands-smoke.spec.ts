@@ -28,7 +28,7 @@ describeWithRedis('The command line', () => {
     const locks = fixture.client();
     dailyTask(fixture, locks, 'report');
     await locks.runTask('report');
-    await waitFor(async () => (await fixture.redis.pubsub('CHANNELS', '*task*')).length > 0);
+    await waitFor(async () => (await fixture.redis.pubsub('CHANNELS', `${fixture.prefix}*task*`)).length > 0);
     expect(await tasks('run', 'report', '--yes')).toMatch(/^Done in /);
     await locks.close();
     await tasks('pause', 'report', '--yes');

@@ -64,7 +64,7 @@ describeWithRedis('list', () => {
     },
   );
 
-  test.each([1, 97, 1_000])('lists each of many locks exactly once, on full pages of %d', async (limit) => {
+  testWithRedisServer.each([1, 97, 1_000])('lists each of many locks exactly once, on pages of %d', async (limit) => {
     const count = limit === 1 ? 300 : 5_000;
     const keys = Array.from({ length: count }, (_, n) => `order:${n}`);
     await hold(keys);

@@ -88,8 +88,8 @@ describeWithRedis('A fenced write to Redis', () => {
     ] as const) {
       await expect(fencedSet(client, name, 'one', 5)).rejects.toThrow('give the key a hash tag');
     }
-    await fencedSet(fixture.userClient({ keyPrefix: 'shop:' }), 'a}b{c', 'one', 5);
-    expect(await redis.get('shop:a}b{c')).toBe('one');
+    await fencedSet(fixture.userClient({ keyPrefix: `${fixture.prefix}:` }), 'a}b{c', 'one', 5);
+    expect(await redis.get(`${fixture.prefix}:a}b{c`)).toBe('one');
   });
 
   test.each([
