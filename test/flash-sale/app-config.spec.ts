@@ -68,7 +68,7 @@ describe('The configuration', () => {
 });
 
 describe('A .env file', () => {
-  const text = 'PORT=4000\r\nNODE_NAME="José 项目"\r\n';
+  const text = 'PORT=4000\r\n# 单位为秒\r\nNODE_NAME="José 项目"\r\n';
 
   test.each([
     ['UTF-8', Buffer.from(text)],
@@ -79,7 +79,7 @@ describe('A .env file', () => {
     expect(parseEnvFile(bytes)).toEqual({ PORT: '4000', NODE_NAME: 'José 项目' });
   });
 
-  test.each([text, '\n  export PORT = 1', 'PORT: 1'])('is refused by name if %j was appended to UTF-16', (line) => {
+  test.each([text, '\n  export PORT =', '\nPORT: 1'])('is refused by name if %j was appended to UTF-16', (line) => {
     const bytes = Buffer.concat([Buffer.from('\ufeff# The shop', 'utf16le'), Buffer.from(line)]);
     expect(() => parseEnvFile(bytes)).toThrow('.env has an unknown or mixed encoding');
   });

@@ -24,14 +24,7 @@ test('a copied route takes what the global pipe of its app has converted', async
   expect(await deduct('7.5', options)).toMatchObject({ message: 'productId must be a positive integer' });
 });
 
-test("a copied route keeps validation errors that aren't text", async () => {
-  const body = await deduct('7', { exceptionFactory: (errors) => new BadRequestException(errors) });
-  expect(body).toMatchObject({ message: [{ property: 'quantity' }] });
-});
-
-test("a copied route asks for JSON without changing its app's own response object", async () => {
-  const response = { code: 1, message: ['Invalid'] };
-  const body = await deduct('7', { exceptionFactory: () => new BadRequestException(response) });
-  expect(body).toEqual({ code: 1, message: [expect.stringContaining('must be JSON')] });
-  expect(response.message).toEqual(['Invalid']);
+test("a copied route leaves the errors of its app's own pipe alone", async () => {
+  const body = await deduct('7', { exceptionFactory: () => new BadRequestException(['quantity.invalid']) });
+  expect(body).toMatchObject({ message: ['quantity.invalid'] });
 });

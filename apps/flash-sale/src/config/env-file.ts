@@ -1,7 +1,7 @@
 import { getDefaultParser } from '@nestjs/config';
 
-/** A variable in UTF-8. In UTF-16, each of these characters has a zero byte beside it. */
-const UTF8_LINE = /[A-Z_]{4} *[=:][ -~]/;
+/** A variable in UTF-8. With a colon it must begin a line, because Chinese in UTF-16 has bytes such as `USMO:`. */
+const UTF8_LINE = /[A-Z_]{4} *=|(^..|\n.?) *(export )?[A-Z_]{4,} *:/;
 
 /** Parses a `.env` file in UTF-8, or in UTF-16 with a byte order mark, which is what Windows PowerShell writes. */
 export function parseEnvFile(bytes: Buffer): Record<string, string> {

@@ -1,7 +1,8 @@
 import type { IncomingMessage } from 'node:http';
-import { BadRequestException, Injectable } from '@nestjs/common';
-import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
+import { Injectable } from '@nestjs/common';
+import type { BadRequestException, CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
 import { tap, type Observable } from 'rxjs';
+import { failedValidations } from './strict-validation.pipe.js';
 
 /** Says so if an invalid body isn't JSON. Validation blames its fields, because a pipe can't see the content type. */
 @Injectable()
@@ -13,12 +14,8 @@ export class JsonBodyInterceptor implements NestInterceptor {
   }
 }
 
-/** Rewords a failed validation, which is the only 400 with a list of messages. The error keeps its class and fields. */
-function blameContentType(error: unknown): void {
-  if (!(error instanceof BadRequestException)) return;
-  const response = error.getResponse() as { message?: unknown };
-  if (!Array.isArray(response.message) || typeof response.message[0] !== 'string') return;
+/** Leaves the errors of other pipes alone, because an app's filters may rely on their shape. */
+function blameContentType(error: BadRequestException): void {
   const message = ['The body must be JSON, with the header Content-Type: application/json'];
-  // A copy, because an app may use one response object for all its errors.
-  Object.assign(error, { response: { ...response, message } });
+  if (failedValidations.has(error)) Object.assign(error.getResponse(), { message });
 }

@@ -1,5 +1,8 @@
 import { BadRequestException, Injectable, ValidationPipe, type ArgumentMetadata } from '@nestjs/common';
 
+/** The errors with which this pipe has refused a body's fields. */
+export const failedValidations = new WeakSet<BadRequestException>();
+
 /** Responds with 400 to a body that doesn't match its DTO, or has other fields. */
 @Injectable()
 export class StrictValidationPipe extends ValidationPipe {
@@ -11,6 +14,7 @@ export class StrictValidationPipe extends ValidationPipe {
     try {
       return await super.transform(value, metadata);
     } catch (error) {
+      if (error instanceof BadRequestException) failedValidations.add(error);
       // Validation is recursive, so deep nesting overflows the stack.
       throw error instanceof RangeError ? new BadRequestException('The body is nested too deeply') : error;
     }
