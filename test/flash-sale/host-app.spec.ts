@@ -30,3 +30,9 @@ test.each([ValidationPipe, StrictValidationPipe])("a copied route keeps an app's
   Reflect.set(pipe, 'exceptionFactory', () => new BadRequestException(['quantity.invalid']));
   expect(await deduct('7', pipe)).toMatchObject({ message: ['quantity.invalid'] });
 });
+
+test("a copied route keeps a message that isn't a list", async () => {
+  const pipe = new StrictValidationPipe();
+  Reflect.set(pipe, 'errorFormat', 'grouped');
+  expect(await deduct('7', pipe)).toMatchObject({ message: { quantity: expect.any(Array) } });
+});

@@ -14,8 +14,10 @@ export class JsonBodyInterceptor implements NestInterceptor {
   }
 }
 
-/** Leaves the errors of other pipes alone, because an app's filters may rely on their shape. */
+/** Leaves other pipes' errors and other formats alone, because an app's filters may rely on their shape. */
 function blameContentType(error: BadRequestException): void {
-  const message = ['The body must be JSON, with the header Content-Type: application/json'];
-  if (failedValidations.has(error)) Object.assign(error.getResponse(), { message });
+  if (!failedValidations.has(error)) return;
+  const response = error.getResponse() as { message?: unknown };
+  if (Array.isArray(response.message))
+    Reflect.set(response, 'message', ['The body must be JSON, with the header Content-Type: application/json']);
 }
