@@ -79,8 +79,15 @@ describe('A .env file', () => {
     expect(parseEnvFile(bytes)).toEqual({ PORT: '4000', NODE_NAME: 'José 项目' });
   });
 
-  test.each([text, '\n  export PORT =', '\nPORT: 1'])('is refused by name if %j was appended to UTF-16', (line) => {
-    const bytes = Buffer.concat([Buffer.from('\ufeff# The shop', 'utf16le'), Buffer.from(line)]);
+  test.each([
+    [text, '\r\n'],
+    ['export PORT = 1', '\r\n'],
+    ['PORT: 1', '\r\n'],
+    [text, ''],
+    ['\n  export PORT =', ''],
+    ['\nPORT: 1', ''],
+  ])('is refused by name if %j was appended to UTF-16 that ends in %j', (line, end) => {
+    const bytes = Buffer.concat([Buffer.from(`\ufeff# The shop${end}`, 'utf16le'), Buffer.from(line)]);
     expect(() => parseEnvFile(bytes)).toThrow('.env has an unknown or mixed encoding');
   });
 
