@@ -13,4 +13,5 @@ export const RELEASES: readonly string[] = [
   'fcdc45bcc5f4d2d331f8783cd903acc855335d41',
   'f2109c254f71bd8a1541115297ca5864e78b70d8',
   'b704b043c049a89b09125590991b7a867f1db541',
+  '0859eaee80506d11b6cd7d9a4b5b579ea37f53c6',
 ];
