@@ -46,12 +46,11 @@ export class PendingRequests implements Iterable<LockRequest> {
   enqueue(request: LockRequest): Promise<ScopeHandle> {
     const { key, settings } = request;
     request.report = this.deps.monitor.onRequest(key, settings);
+    // A queue that nobody enters would never be removed.
+    if (request.stopError) return this.refuse(request, request.stopError);
     const queue = this.deps.queues.of(key.text, settings.share);
-    const refusal = request.stopError ?? errorIfCannotQueue(request, queue);
-    if (refusal) {
-      this.finish(request, refusal);
-      return Promise.reject(refusal);
-    }
+    const refusal = errorIfCannotQueue(request, queue);
+    if (refusal) return this.refuse(request, refusal);
     return new Promise((resolve, reject) => {
       const fail = (error: LockError): void => {
         this.finish(request, error);
@@ -92,6 +91,11 @@ export class PendingRequests implements Iterable<LockRequest> {
   /** Waits until no request is pending. Rejected callers may have something to release first. */
   async untilEmpty(): Promise<void> {
     if (this.all.size > 0) await new Promise<void>((resolve) => (this.onEmpty = resolve));
+  }
+
+  private refuse(request: LockRequest, error: LockError): Promise<never> {
+    this.finish(request, error);
+    return Promise.reject(error);
   }
 
   private startHold(request: LockRequest, queue: KeyQueue, lease: Lease, token: number, at: Moment): ScopeHandle {
