@@ -30,8 +30,13 @@ export function install(time, scheduler, random) {
     clearInterval: clear,
     setImmediate: (/** @type {() => void} */ callback) =>
       scheduler.schedule(scheduler.machine, PHASE.immediate, scheduler.now, callback),
-    pause: (/** @type {number} */ ms, /** @type {unknown} */ value) =>
-      new Promise((resolve) => setTimeout(() => resolve(value), ms)),
+    /** @param {number} ms @param {unknown} value @param {{ signal?: AbortSignal }} [options] */
+    pause: (ms, value, { signal } = {}) =>
+      new Promise((resolve, reject) => {
+        signal?.throwIfAborted();
+        signal?.addEventListener('abort', () => reject(signal.reason), { once: true });
+        setTimeout(() => resolve(value), ms);
+      }),
     random,
     randomBytes: (/** @type {number} */ size) => Buffer.from(Array.from({ length: size }, () => random() * 256)),
   };

@@ -71,6 +71,8 @@ export interface LockStore
    * @default true for a custom store that lists `fair` as unsupported, and otherwise false
    */
   readonly canSplitVote?: boolean;
+  /** @internal Whether a caller that doesn't wait for several keys tries again after a tie; see `SeveralKeys`. */
+  readonly canTie?: true;
 }
 
 /**

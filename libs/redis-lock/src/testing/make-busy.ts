@@ -2,6 +2,7 @@ import { LockClient } from '../client/lock-client.js';
 import type { LockHandle } from '../engine/model/lock-handle.js';
 import { LockKey } from '../client/key/lock-key.js';
 import type { LockOptions } from '../client/options/lock-options.js';
+import { standIns } from '../client/running/ties.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
 import { time } from '../shared/time.js';
 import { Warnings } from '../shared/warnings.js';
@@ -39,7 +40,9 @@ export async function makeBusy(
   const used = Object.keys({ ...kind }).filter((option) => !(option in fixed));
   warnOfIgnoredOptions(locks.warnings, 'makeBusy()', kind, used, 'The key stays busy until you release the handle.');
   const busy = await other.acquire(name, { ...kind, ...fixed });
+  standIns.add(other.engine.instance);
   locks.beforeStoreCloses.push(async () => {
+    standIns.delete(other.engine.instance);
     // Under fake timers, a release that gets no reply would never time out.
     const timeout = time.pause(settings.commandTimeoutMs, undefined, { ref: false });
     await Promise.race([busy.release().then(async () => other.close()), timeout]);

@@ -15,6 +15,9 @@ import { MultiLockHandle } from './multi-lock-handle.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { isRetryable } from '../../engine/commands/retries.js';
 import { GRACE_MS } from '../../engine/waiting/request.js';
+import { time } from '../../shared/time.js';
+import type { LockStore } from '../../store/lock-store.js';
+import { isTie } from './ties.js';
 
 /** How many times a caller releases all its keys because another key is busy. */
 const MAX_FULL_RELEASES = 3;
@@ -24,6 +27,9 @@ const MAX_FULL_RELEASES = 3;
  * both is releasing them right now, but not at the same instant.
  */
 const BRIEF_WAIT_MS = 50;
+
+/** The shortest pause after a tie, in ms. It's random, and up to twice as long. */
+const TIE_PAUSE_MS = 10;
 
 /** A key that couldn't be acquired at once, and why. */
 interface Busy {
@@ -37,6 +43,9 @@ interface Busy {
  * {@link MAX_FULL_RELEASES} times, a caller keeps those that sort before the busy one, so that each wait gets it
  * further. The order is the same for every caller, and no caller waits for a key that sorts before one it holds, so
  * waiting callers can't form a cycle.
+ *
+ * Callers that don't wait can *tie*: each gets some of the keys, and gives up. So that one of them runs, a caller that
+ * got its first key tries again after a pause.
  */
 export class SeveralKeys {
   private readonly startedAt = now();
@@ -51,6 +60,7 @@ export class SeveralKeys {
 
   constructor(
     private readonly engine: LockEngine,
+    private readonly store: LockStore,
     private readonly keys: readonly LockKey[],
     private readonly settings: LockSettings,
   ) {
@@ -97,11 +107,29 @@ export class SeveralKeys {
       if (outcome.status === 'fulfilled') this.held.set(key, outcome.value);
       else failures.push({ key, error: outcome.reason as LockError });
     });
+    if (waitMs === 0 && this.leadsTie(failures)) return this.tryAfterPause();
     for (const { error } of failures) {
       if (waitMs === 0 || !isWorthWaiting(error)) throw error;
       if (!isPremature(error)) this.lastFailure = error;
     }
     return failures[0];
+  }
+
+  /** Whether this caller got its first key, and lost all the missing ones in a tie. */
+  private leadsTie(failures: readonly Busy[]): boolean {
+    if (!this.store.canTie || failures.length === 0 || failures[0]?.key === this.sortedKeys[0]) return false;
+    const held = [...this.held.values()];
+    return this.timesReleased < MAX_FULL_RELEASES && failures.every(({ error }) => isTie(this.engine, error, held));
+  }
+
+  /** Holds nothing during the pause, which would use up leases, `maxHold` and `minHold`. */
+  private async tryAfterPause(): Promise<Busy | undefined> {
+    const { signal } = this.settings;
+    this.timesReleased++;
+    await this.release(() => true);
+    // The next attempt reports an abort.
+    await time.pause(TIE_PAUSE_MS * (1 + time.random()), undefined, { signal }).catch(() => undefined);
+    return this.tryRemaining();
   }
 
   /** Queues for a busy key without holding any key that sorts after it. */
