@@ -13,10 +13,11 @@ export function hiddenParameterAdvice(
 ): string | undefined {
   if (first === undefined || isPosition(first) || first === 'length') return undefined;
   if (!locateArgument(root, wrapperParameters)?.rest) return undefined;
-  const { position = 0, property } = locateArgument(root, parametersOf(declared)) ?? {};
-  const positional = `${position}${property ? `.${property}` : ''}${source.slice(root.length)}`;
+  const found = locateArgument(root, parametersOf(declared));
+  const property = found?.property ? `.${found.property}` : '';
+  const example = found ? `as <${found.position}${property}${source.slice(root.length)}>` : 'counted from 0';
   return (
     `It reads the array ...${root} of the decorator below, not a parameter of the method. Use the parameter's ` +
-    `position, as <${positional}>, which is right as long as that decorator leaves the existing arguments in place.`
+    `position, ${example}, which is right as long as that decorator leaves the existing arguments in place.`
   );
 }
