@@ -1,5 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import { LockAbortedError, LockBusyError, LockShutdownError, type LockClient } from 'nestjs-redis-lock/core';
+import { LockAbortedError, LockBusyError, type LockClient } from 'nestjs-redis-lock/core';
 import { makeBusy } from 'nestjs-redis-lock/testing';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';
@@ -126,13 +126,13 @@ describe('Several keys with wait: 0', () => {
     expect(acquired).toHaveLength(1);
   });
 
-  test('are refused if the client closes during the pause', async () => {
+  test('are refused as busy if the client closes during the pause', async () => {
     const [client, rival] = await clients();
     const theirs = await rival.acquire('b');
     const refusal = rejection(client.acquire(['a', 'b'], { wait: 0 }));
     await fixture.sleep(5);
     await Promise.all([theirs.release(), client.close()]);
-    expect(await refusal).toBeInstanceOf(LockShutdownError);
+    expect(await refusal).toBeInstanceOf(LockBusyError);
     await fixture.expectNothingLeft();
   });
 

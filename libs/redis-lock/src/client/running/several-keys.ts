@@ -107,7 +107,11 @@ export class SeveralKeys {
       if (outcome.status === 'fulfilled') this.held.set(key, outcome.value);
       else failures.push({ key, error: outcome.reason as LockError });
     });
-    if (waitMs === 0 && this.leadsTie(failures)) return this.tryAfterPause();
+    if (waitMs === 0 && this.leadsTie(failures)) {
+      await this.releaseAndPause();
+      // A shutdown doesn't wait for a caller in its pause, so the app may have closed what the work needs.
+      if (!this.engine.isShuttingDown) return this.tryRemaining();
+    }
     for (const { error } of failures) {
       if (waitMs === 0 || !isWorthWaiting(error)) throw error;
       if (!isPremature(error)) this.lastFailure = error;
@@ -123,13 +127,12 @@ export class SeveralKeys {
   }
 
   /** Holds nothing during the pause, which would use up leases, `maxHold` and `minHold`. */
-  private async tryAfterPause(): Promise<Busy | undefined> {
+  private async releaseAndPause(): Promise<void> {
     const { signal } = this.settings;
     this.timesReleased++;
     await this.release(() => true);
     // The next attempt reports an abort.
     await time.pause(TIE_PAUSE_MS * (1 + time.random()), undefined, { signal }).catch(() => undefined);
-    return this.tryRemaining();
   }
 
   /** Queues for a busy key without holding any key that sorts after it. */
