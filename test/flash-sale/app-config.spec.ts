@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { readConfig } from '../../apps/flash-sale/src/config/app-config.js';
 import { parseEnvFile } from '../../apps/flash-sale/src/config/env-file.js';
+import { withoutPassword } from '../../apps/flash-sale/src/config/without-password.js';
 
 describe('The configuration', () => {
   test('has a default for every required variable', () => {
@@ -40,6 +41,7 @@ describe('The configuration', () => {
     ['PORT', '-1', 'PORT must be a number from 0 to 65535'],
     ['PORT', '65536', 'PORT must be a number from 0 to 65535'],
     ['REDIS_URL', '127.0.0.1:6379', 'REDIS_URL must be an address like redis://127.0.0.1:6379'],
+    ['REDIS_URL', 'redis://:se#cret@cache', /^(?!.*cret).*REDIS_URL must be a valid URL/],
     ['REDIS_PREFIX', '{sale}', 'REDIS_PREFIX must consist of letters, digits and . : - _'],
     [
       'DATABASE_URL',
@@ -95,4 +97,15 @@ describe('A .env file', () => {
     const bytes = Buffer.concat([Buffer.from(start), Buffer.from(text, 'utf16le')]);
     expect(() => parseEnvFile(bytes)).toThrow('.env has an unknown or mixed encoding. Save it as UTF-8');
   });
+});
+
+test.each([
+  ['redis://cache:6379/2', 'redis://cache:6379/2'],
+  ['rediss://shop:p@ss@[::1]:6379/2', 'rediss://[::1]:6379/2'],
+  ['mysql://root:p#s?s/s@db:3306/shop?ssl=true', 'mysql://db:3306/shop'],
+  ['/run/redis.sock?password=p@ss', '/run/redis.sock'],
+  ['redis://cache?password=p@ss', 'redis://***'],
+  ['mysql://root:p?s=s@db/shop', 'mysql://***'],
+])('the log shows %s as %s', (url, shown) => {
+  expect(withoutPassword(url)).toBe(shown);
 });

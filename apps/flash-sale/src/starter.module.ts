@@ -12,8 +12,11 @@ import { StockModule } from './stock/stock.module.js';
 
 /**
  * The flash-sale (seckill), order, stock and report modules with all that they need, on Express or Fastify. Import it
- * in your root module, and call `app.enableShutdownHooks()` in main.ts. It creates all of the example's tables, and runs
- * the report every second.
+ * in your root module, and call `app.enableShutdownHooks()` in main.ts. It runs the report every second.
+ *
+ * It creates the tables `seckill_voucher`, `voucher_order`, `payment`, `product`, `order_number` and `sale_settings`,
+ * and records that in `migrations`. If you have a table with one of these names, it adopts that table and may alter it.
+ * Reverting the first three migrations drops the first four tables, even adopted ones.
  *
  * - A voucher: `INSERT INTO seckill_voucher (total, stock, begin, end) VALUES (9, 9, '2020-01-01', '2100-01-01')`, then
  *   `POST /voucher-order/seckill/1` with the header `x-user-id: 8`.

@@ -1,10 +1,18 @@
 import { hostname } from 'node:os';
 import { plainToInstance, Transform } from 'class-transformer';
-import { IsIn, IsOptional, IsPort, IsString, Matches, validateSync } from 'class-validator';
+import { IsIn, IsOptional, IsPort, IsString, Matches, ValidateBy, validateSync } from 'class-validator';
+
+/** ioredis would put the whole URL into its error, with the password. */
+const IsParsable = (): PropertyDecorator =>
+  ValidateBy(
+    { name: 'isParsable', validator: { validate: (url: string) => URL.canParse(url, 'redis://host') } },
+    { message: 'must be a valid URL (in a password, write # as %23, / as %2F and ? as %3F)' },
+  );
 
 /** The app's environment variables and their defaults. Inject this class to read them. */
 export class AppConfig {
   /** A URL, or the path of a socket. */
+  @IsParsable()
   @Matches(/^(rediss?:\/\/|\/)[^/]/, { message: 'must be an address like redis://127.0.0.1:6379' })
   readonly REDIS_URL: string = 'redis://127.0.0.1:6379';
 
