@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { createLockClient } from 'nestjs-redis-lock';
 import { Child } from '../lib/child.mjs';
+import { readyWithinMs } from '../lib/server-process.mjs';
 
 const holderScript = fileURLToPath(new URL('lock-holder.mjs', import.meta.url));
 const key = 'takeover';
@@ -17,7 +18,7 @@ export async function measureTakeover({ redisUrl, prefix, cleanup }) {
   const env = { ...process.env, REDIS_URL: redisUrl, LOCK_PREFIX: prefix, LOCK_KEY: key, LOCK_TTL: String(ttl) };
   const holder = new Child(process.execPath, [holderScript], { env });
   cleanup.add(() => holder.stop());
-  await holder.printed(/held/);
+  await holder.printed(/held/, readyWithinMs);
   const locks = createLockClient({ connection: redisUrl, prefix, slowWait: Infinity });
   cleanup.add(() => locks.close());
   const next = locks.acquire(key, { ttl, wait: 10 * ttl });

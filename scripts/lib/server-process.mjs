@@ -5,7 +5,8 @@ import { Child } from './child.mjs';
 import { freePort } from './free-port.mjs';
 import { Janitor } from './janitor.mjs';
 
-const readyWithinMs = 30_000;
+/** A very busy machine can take more than 30 s. A process that exits is noticed at once. */
+export const readyWithinMs = 120_000;
 const endsWithinMs = 5_000;
 const attempts = 5;
 

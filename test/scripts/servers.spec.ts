@@ -1,8 +1,9 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { createConnection } from 'mysql2/promise';
+import { ServerProcess } from '../../scripts/lib/server-process.mjs';
 import { startMariadb, startRedis } from '../../scripts/lib/servers.mjs';
 import { accepts } from './accepts.js';
 import { describeWithMariadbServer, describeWithRedisServer, newRedis } from '../support/redis.js';
@@ -19,6 +20,23 @@ async function ping(url: string, commandTimeout: number): Promise<string> {
     redis.disconnect();
   }
 }
+
+test('a server may take two minutes to start, while its process lives', async () => {
+  class Silent extends ServerProcess {
+    override command() {
+      return { program: 'sleep', args: ['600'], ready: /ready/ };
+    }
+  }
+  await using server = new Silent(0);
+  let seconds = 0;
+  const clock = jest.spyOn(performance, 'now').mockImplementation(() => 1_000 * seconds++);
+  try {
+    await expect(server.start()).rejects.toThrow('within 120 s');
+    expect(seconds).toBe(121);
+  } finally {
+    clock.mockRestore();
+  }
+});
 
 describeWithRedisServer('startRedis', () => {
   test('starts a server that evicts nothing and keeps nothing on disk', async () => {
