@@ -12,7 +12,7 @@ const common = {
   cacheDirectory: here('node_modules/.cache/jest'),
   injectGlobals: false,
   globalSetup: here('test/support/jest/global-setup.mjs'),
-  globalTeardown: here('test/support/jest/stop-shared-redis.mjs'),
+  globalTeardown: here('test/support/jest/global-teardown.mjs'),
   setupFiles: [here('test/support/jest/seed-random.ts'), here('test/support/jest/collect-warnings.ts')],
   setupFilesAfterEnv: [
     here('test/support/jest/expect-assertions.ts'),

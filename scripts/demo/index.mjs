@@ -3,6 +3,7 @@
 // the last line. `--open` keeps the pages, nodes and servers up until Ctrl-C, and enables the sale page's buttons.
 import open from 'open';
 import { Cleanup, cleanUpOnSignals } from '../lib/cleanup.mjs';
+import { GivenServerError } from '../lib/given-servers.mjs';
 import { Progress } from '../lib/progress.mjs';
 import { routes } from '../lib/sale/clicks.mjs';
 import { createDatabase } from '../lib/sale/database.mjs';
@@ -14,7 +15,7 @@ import { watchCron, watchedSeconds } from './cron.mjs';
 import { ending, routeNames } from './ending.mjs';
 import { killRun } from './killed-run.mjs';
 import { runSale } from './sale.mjs';
-import { startServers, UnreachableError } from './servers.mjs';
+import { startServers } from './servers.mjs';
 import { measureSpeed, turns } from './speed.mjs';
 import { measureTakeover } from './takeover.mjs';
 
@@ -98,7 +99,9 @@ async function watchJobAndCrashes({ redis, name }, where) {
 }
 
 async function run() {
-  const servers = await step('Preparing Redis and the database', () => startServers(cleanup));
+  const servers = await step('Preparing Redis and the database', () =>
+    startServers(cleanup, (line) => progress.tell(line)),
+  );
   const bare = await startAndSell(servers, 'off');
   // Waiting for ticks and leases needs little CPU, so the first nodes do that while new nodes run the next sales.
   const [{ where, sales, speed }, { wrongTicks, ...watched }] = await Promise.all([
@@ -130,7 +133,7 @@ try {
   // Ignore errors after a signal: the shutdown causes them.
   if (!cleanup.started) {
     progress.end();
-    console.error(error instanceof UnreachableError ? error.message : error);
+    console.error(error instanceof GivenServerError ? error.message : error);
     process.exitCode = 1;
   }
   await cleanup.run();

@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
-import { connect } from 'node:net';
-import { Redis } from 'ioredis';
+import { checkGivenServers, deleteKeys } from '../lib/given-servers.mjs';
+import { createDatabase } from '../lib/sale/database.mjs';
 import { startMariadb, startRedis } from '../lib/servers.mjs';
 
 /** @typedef {Awaited<ReturnType<typeof startServers>>} Servers */
@@ -14,39 +13,20 @@ const durable = ['--appendonly', 'yes', '--appendfsync', 'always'];
  * Starts private servers, or uses those at REDIS_URL and DATABASE_URL.
  *
  * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
+ * @param {(line: string) => void} tell
+ * @returns {Promise<{ redis: Server, database: Server, name: string }>}
  */
-export async function startServers(cleanup) {
+export async function startServers(cleanup, tell) {
   /** A unique prefix for every Redis key and database name of this run. */
   const name = `flash_sale_demo_${randomBytes(6).toString('hex')}`;
+  const tryDatabase = async (/** @type {string} */ url) => void (await createDatabase(url, name, cleanup));
+  const { redisUrl, databaseUrl } = await checkGivenServers({ tell, tryDatabase });
+  if (redisUrl) cleanup.add(() => deleteKeys(redisUrl, name));
   const [redis, database] = await Promise.all([
-    givenServer('REDIS_URL', 6379) ?? privateServer(startRedis({ args: durable }), cleanup),
-    givenServer('DATABASE_URL', 3306) ?? privateServer(startMariadb({ durable: true }), cleanup),
+    redisUrl ? { url: redisUrl } : privateServer(startRedis({ args: durable }), cleanup),
+    databaseUrl ? { url: databaseUrl } : privateServer(startMariadb({ durable: true }), cleanup),
   ]);
-  if (process.env.REDIS_URL) cleanup.add(() => deleteKeys(redis.url, `${name}:*`));
   return { redis, database, name };
-}
-
-/** A server named in the environment is unreachable. This isn't a bug in the demo, so only the message is printed. */
-export class UnreachableError extends Error {}
-
-/** @param {string} variable @param {number} defaultPort @returns {Promise<Server> | undefined} */
-function givenServer(variable, defaultPort) {
-  const url = process.env[variable];
-  return url ? answering(url, variable, defaultPort) : undefined;
-}
-
-/** @param {string} url @param {string} variable @param {number} defaultPort @returns {Promise<Server>} */
-async function answering(url, variable, defaultPort) {
-  const { hostname: host, port } = new URL(url);
-  const socket = connect({ host, port: Number(port) || defaultPort, signal: AbortSignal.timeout(5_000) });
-  try {
-    await once(socket, 'connect');
-    return { url };
-  } catch (cause) {
-    throw new UnreachableError(`${variable}: no server is listening at ${host}:${port || defaultPort}`, { cause });
-  } finally {
-    socket.destroy();
-  }
 }
 
 /**
@@ -58,13 +38,4 @@ async function privateServer(starting, cleanup) {
   const server = await starting;
   cleanup.add(() => server.stop());
   return server;
-}
-
-/** @param {string} redisUrl @param {string} pattern */
-async function deleteKeys(redisUrl, pattern) {
-  const redis = new Redis(redisUrl, { maxRetriesPerRequest: 1 });
-  for await (const keys of redis.scanStream({ match: pattern, count: 1_000 })) {
-    if (keys.length > 0) await redis.unlink(keys);
-  }
-  redis.disconnect();
 }

@@ -35,9 +35,9 @@ const LONG = [
   'dashboard/topologies',
   'store/redis/services',
   'store/redis/topologies/cluster-(addresses|certificate)',
-  'scripts/(check-install|demo|first-commands|no-skips|prepare|servers|topologies|watch)',
+  'scripts/(check-install|demo|first-commands|given-servers|no-skips|prepare|servers|topologies|watch)',
   // The example app, except for its start and one route
-  'flash-sale/(bad-data|catalogue|instructions|labels|node|openapi|payments|plain-services|queued|queued-redis|rates|report|seckill|shutdown|stock|upgrade)',
+  'flash-sale/(bad-data|catalogue|foreign-database|instructions|labels|node|openapi|payments|plain-services|queued|queued-redis|rates|report|seckill|shutdown|stock|upgrade)',
   // An app for each of many combinations, or with another library
   'nest/entry-points/(bullmq-recipe|grpc)',
   'nest/guest',

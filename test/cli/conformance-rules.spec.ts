@@ -5,7 +5,7 @@ import { FEATURES } from '../../libs/redis-lock/src/cli/conformance/features/ind
 import { readProtocol } from '../../libs/redis-lock/src/cli/conformance/published-scripts.js';
 import { Server } from '../../libs/redis-lock/src/cli/doctor/server.js';
 import { slotOf } from '../../libs/redis-lock/src/store/redis/connection/hash-slots.js';
-import { describeWithRedis, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
+import { describeWithRedis, redisOptions, uniquePrefix } from '../support/redis.js';
 import { FAULTS, onBrokenServer } from './support/faults.js';
 
 describeWithRedis('Each rule of the protocol', () => {
@@ -17,8 +17,7 @@ describeWithRedis('Each rule of the protocol', () => {
   let server: Server;
 
   beforeAll(async () => {
-    const { hostname, port } = new URL(sharedRedisUrl());
-    server = await Server.connect({ host: hostname, port: Number(port) }, 10_000);
+    server = await Server.connect(redisOptions(), 10_000);
   });
 
   afterAll(async () => server.close());

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { describeWithRedis, sharedRedisUrl } from '../support/redis.js';
+import { describeWithRedis, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
 
 const run = promisify(execFile);
 const modules = join(import.meta.dirname, '../../node_modules');
@@ -12,7 +12,7 @@ const APP = `
   import { Module } from '@nestjs/common';
   import { NestFactory } from '@nestjs/core';
   import { createLockClient, Locked, RedisLockModule } from 'nestjs-redis-lock';
-  const id = 'bundled-' + process.pid;
+  const id = process.argv[3];
   try {
     class Orders {
       @Locked('order:<id>:<buyer.name>')
@@ -53,7 +53,7 @@ describeWithRedis('An app that esbuild has bundled with the library', () => {
       ]);
       bundling.child.stdin?.end(APP);
       await bundling;
-      const { stdout } = await run(process.execPath, [join(folder, name), sharedRedisUrl()]);
+      const { stdout } = await run(process.execPath, [join(folder, name), sharedRedisUrl(), uniquePrefix()]);
       expect(stdout).toContain("Use positions, which survive bundling: 'order:<1>:<0.name>'");
       expect(stdout).toContain('<user2> of "user:<user2>" may name the wrong argument');
       expect(stdout).toContain('Mark nestjs-redis-lock as external');

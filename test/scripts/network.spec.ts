@@ -1,10 +1,11 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import { freePort } from '../../scripts/lib/free-port.mjs';
 import { Network } from '../../scripts/lib/network.mjs';
-import { describeWithRedis, newRedis, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
+import { startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
+import { describeWithRedisServer, newRedis, uniquePrefix } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 
 describe('The network between clients and a server', () => {
@@ -90,15 +91,19 @@ describe('The network between clients and a server', () => {
   });
 });
 
-describeWithRedis('The network between clients and Redis', () => {
+describeWithRedisServer('The network between clients and Redis', () => {
+  let server: RedisServer;
   let proxy: Network;
   let direct: Redis;
   let client: Redis;
   let key: string;
 
+  beforeAll(async () => void (server = await startRedis()));
+  afterAll(() => server?.stop());
+
   beforeEach(async () => {
-    proxy = await Network.to(Number(new URL(sharedRedisUrl()).port));
-    direct = newRedis();
+    proxy = await Network.to(server.port);
+    direct = newRedis(server.url);
     client = newRedis(proxy.url, { maxRetriesPerRequest: 0, retryStrategy: null });
     client.on('error', () => {});
     key = uniquePrefix();

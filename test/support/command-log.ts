@@ -12,6 +12,7 @@ import { renewScript } from '../../libs/redis-lock/src/store/redis/scripts/renew
 import { shareAcquireScript } from '../../libs/redis-lock/src/store/redis/scripts/shares/acquire.js';
 import { shareReleaseScript } from '../../libs/redis-lock/src/store/redis/scripts/shares/release.js';
 import { shareRenewScript } from '../../libs/redis-lock/src/store/redis/scripts/shares/renew.js';
+import { needsPrivateServer, redisOptions } from './redis.js';
 import { waitFor } from './wait-for.js';
 
 export type ScriptName = 'acquire' | 'inspect' | 'keepAnswer' | 'readAnswer' | 'release' | 'renew';
@@ -58,6 +59,9 @@ export class CommandLog {
   /** Records with MONITOR. It uses a raw socket, because ioredis's monitor breaks while other clients are busy. */
   static async start(redis: Redis): Promise<CommandLog> {
     const { host, port = 0, username, password } = redis.options;
+    // MONITOR would slow someone's own server down, and show us their data.
+    const shared = process.env.TEST_REDIS_URL ? redisOptions() : undefined;
+    if (shared && shared.host === host && shared.port === port) needsPrivateServer();
     const socket = connect(port, host);
     await once(socket, 'connect');
     const commands: Command[] = [];

@@ -7,7 +7,7 @@ import { ChildProcess } from './child-process.js';
 import { CommandLog } from './command-log.js';
 import { connected } from './connected.js';
 import { RedisFixture } from './redis-fixture.js';
-import { newRedis, LONG_COMMAND_TIMEOUT, sharedRedisUrl } from './redis.js';
+import { needsPrivateServer, newRedis, LONG_COMMAND_TIMEOUT, sharedRedisUrl } from './redis.js';
 
 /**
  * A private Redis for the tests of one `describe`, and clients of it. Where Redis isn't installed, it uses the one at
@@ -24,7 +24,9 @@ export class LockFixture extends RedisFixture {
       if (findRedisServer()) this.privateServer = await startRedis();
       this.redis = newRedis(this.url);
       // The server may be someone's own.
-      for (const name of this.privateServer ? [] : ['acl', 'call', 'config', 'flushall', 'flushdb', 'script'])
+      for (const name of this.privateServer
+        ? []
+        : ['acl', 'call', 'config', 'flushall', 'flushdb', 'monitor', 'script'])
         Reflect.set(this.redis, name, needsPrivateServer);
     });
     beforeEach(async () => this.privateServer && this.redis.flushall());
@@ -102,8 +104,4 @@ export class LockFixture extends RedisFixture {
     this.privateServer?.resume();
     await super.clear();
   }
-}
-
-function needsPrivateServer(): never {
-  throw new Error('This test needs a private Redis: declare it with testWithRedisServer');
 }

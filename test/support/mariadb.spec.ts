@@ -1,6 +1,5 @@
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { createConnection } from 'mysql2/promise';
-import { freePort } from '../../scripts/lib/free-port.mjs';
 import { emptyDatabase, type TestDatabase } from './mariadb.js';
 import { describeWithMariadb } from './redis.js';
 
@@ -38,13 +37,4 @@ describeWithMariadb('With DATABASE_URL, a test', () => {
     await expect(query(database.url, 'SHOW TABLES')).rejects.toMatchObject({ code: 'ER_BAD_DB_ERROR' });
     expect(await query(named.url, 'SELECT * FROM invoice')).toEqual([{ number: 7 }]);
   });
-});
-
-test.each([
-  ['mysql://shop:secret', 'ECONNREFUSED'],
-  ['mysql://shop:secret#', 'Invalid URL'],
-  ['postgres://shop:secret', 'start with mysql://'],
-])('a DATABASE_URL that begins with %s fails with "%s", and without the password', async (start, reason) => {
-  setUrl(`${start}@127.0.0.1:${await freePort()}/shop`);
-  await expect(emptyDatabase()).rejects.toThrow(new RegExp(`^(?!.*secret).*DATABASE_URL: .*${reason}.*unset it`));
 });

@@ -17,9 +17,19 @@ export function sharedRedisUrl(): string {
   return url;
 }
 
-/** A prefix that no other test uses. */
+type ServerOptions = Pick<RedisOptions, 'host' | 'port' | 'path' | 'family' | 'tls' | 'username' | 'password' | 'db'>;
+
+/** The shared Redis as connection options, with all that its URL says. */
+export function redisOptions(): ServerOptions {
+  const { options } = new Redis(sharedRedisUrl(), { lazyConnect: true });
+  const { host, port, path, family, tls, username, password, db } = options;
+  const all = { host, port, path, family, tls, username, password, db };
+  return Object.fromEntries(Object.entries(all).filter(([, value]) => value));
+}
+
+/** A prefix that no other test uses. At the end of the run, every key that contains one is deleted. */
 export function uniquePrefix(): string {
-  return `test-${randomBytes(6).toString('hex')}`;
+  return `${process.env.TEST_RUN_PREFIX}${randomBytes(5).toString('hex')}`;
 }
 
 /** The `commandTimeout` for tests that aren't about timeouts. A busy machine may stall a process for over a second. */
@@ -29,6 +39,11 @@ export const LONG_COMMAND_TIMEOUT = '10s';
 export function newRedis(url = sharedRedisUrl(), options: RedisOptions = {}): Redis {
   // If the server has already exited, ioredis waits this long for the socket to close.
   return new Redis(url, { disconnectTimeout: 50, ...options });
+}
+
+/** Refuses what would disturb the shared Redis, which may be someone's own. */
+export function needsPrivateServer(): never {
+  throw new Error('This test needs a private Redis: declare it with testWithRedisServer');
 }
 
 /** A `describe` that says why its tests did not run. */

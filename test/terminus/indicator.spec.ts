@@ -5,16 +5,19 @@ import { LockHealthIndicator } from 'nestjs-redis-lock/terminus';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { CommandLog } from '../support/command-log.js';
 import { rejection } from '../support/outcomes.js';
-import { describeWithRedis } from '../support/redis.js';
+import { describeWithRedis, newRedis, testWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { healthApp } from './health-app.js';
 
 describeWithRedis('LockHealthIndicator', () => {
   const fixture = NestFixture.use();
 
-  test('sends Redis one request a second, however many callers check', async () => {
-    const indicator = (await fixture.module(healthApp)).get(LockHealthIndicator);
-    const log = await CommandLog.start(fixture.redis);
+  testWithRedisServer('sends Redis one request a second, however many callers check', async () => {
+    const { url } = await fixture.ownRedis();
+    const indicator = (await fixture.module({ ...healthApp, lock: { connection: url } })).get(LockHealthIndicator);
+    const redis = newRedis(url);
+    fixture.closeLater(() => redis.disconnect());
+    const log = await CommandLog.start(redis);
     fixture.closeLater(() => log.stop());
     const pings = async (): Promise<number> => (await log.ofKey(`${fixture.prefix}:ping`)).length;
     const checkAll = async (): Promise<unknown[]> =>

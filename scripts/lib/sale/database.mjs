@@ -1,4 +1,5 @@
-import { createConnection, createPool } from 'mysql2/promise';
+import { createPool } from 'mysql2/promise';
+import { queryServer } from '../given-servers.mjs';
 
 /** @typedef {Awaited<ReturnType<typeof createDatabase>>} Database */
 
@@ -10,16 +11,12 @@ import { createConnection, createPool } from 'mysql2/promise';
  * @param {import('../cleanup.mjs').Cleanup} cleanup
  */
 export async function createDatabase(serverUrl, name, cleanup) {
-  const server = await createConnection(new URL('/', serverUrl).href);
-  await server.query(`CREATE DATABASE ${name}`);
-  await server.end();
   const url = new URL(`/${name}`, serverUrl).href;
+  await queryServer(url, `CREATE DATABASE ${name}`);
   // Use a pool, because a single connection wouldn't survive a server restart.
   const connections = createPool({ uri: url, connectionLimit: 2 });
-  cleanup.add(async () => {
-    await connections.query(`DROP DATABASE IF EXISTS ${name}`);
-    await connections.end();
-  });
+  cleanup.add(() => connections.end());
+  cleanup.add(() => connections.query(`DROP DATABASE IF EXISTS ${name}`));
 
   return {
     url,

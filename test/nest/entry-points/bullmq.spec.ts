@@ -4,9 +4,8 @@ import { QueueEvents, type Job, type Queue } from 'bullmq';
 import { currentLock, Locked } from 'nestjs-redis-lock';
 import { NestFixture } from '../support/nest-fixture.js';
 import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis, uniquePrefix } from '../../support/redis.js';
+import { describeWithRedis, redisOptions, uniquePrefix } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
-import { redisOptions } from './microservice.js';
 
 type OrderJob = Job<{ id: number }, string>;
 

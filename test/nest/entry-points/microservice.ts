@@ -2,7 +2,7 @@ import type { Server } from 'node:net';
 import type { INestMicroservice } from '@nestjs/common';
 import { ClientProxyFactory, Transport, type ClientProxy, type MicroserviceOptions } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
-import { sharedRedisUrl } from '../../support/redis.js';
+import { redisOptions } from '../../support/redis.js';
 import type { ModuleSetup, NestFixture } from '../support/nest-fixture.js';
 
 export type TransportName = 'TCP' | 'Redis';
@@ -34,17 +34,6 @@ export async function microservice(
   fixture.closeLater(() => client.close());
   await client.connect();
   return { app, client };
-}
-
-/** The shared Redis, as connection options for Nest and BullMQ. */
-export function redisOptions(): { host: string; port: number; username?: string; password?: string } {
-  const { hostname, port, username, password } = new URL(sharedRedisUrl());
-  return {
-    host: hostname,
-    port: Number(port) || 6379,
-    ...(username && { username: decodeURIComponent(username) }),
-    ...(password && { password: decodeURIComponent(password) }),
-  };
 }
 
 /** The port on which a microservice listens. */

@@ -11,7 +11,7 @@ import {
 } from 'nestjs-redis-lock';
 import { Test } from '@nestjs/testing';
 import { rejection, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis, newRedis, sharedRedisUrl } from '../../support/redis.js';
+import { describeWithRedis, newRedis, redisOptions, sharedRedisUrl } from '../../support/redis.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 import { Overlap } from '../support/overlap.js';
 
@@ -100,10 +100,7 @@ describeWithRedis('RedisLockModule', () => {
 
   test.each<[string, () => RedisLockModuleOptions['connection']]>([
     ['a URL', sharedRedisUrl],
-    [
-      'ioredis options',
-      () => ({ host: new URL(sharedRedisUrl()).hostname, port: Number(new URL(sharedRedisUrl()).port) }),
-    ],
+    ['ioredis options', redisOptions],
   ])('stores locks in the Redis given as %s', async (_what, connection) => {
     const app = await fixture.module({ providers: [Orders], lock: { connection: connection() as string } });
     await locksOf(app).run('order:7', async () => {

@@ -11,9 +11,15 @@ import { Queue, type Job } from 'bullmq';
 import { getLockServiceToken, Locked, LockShutdownError, RedisLockModule, type LockService } from 'nestjs-redis-lock';
 import { outcomeOf } from '../../support/memory-fixture.js';
 import { recordEvents, rejection } from '../../support/outcomes.js';
-import { describeWithRedis, LONG_COMMAND_TIMEOUT, sharedRedisUrl, uniquePrefix } from '../../support/redis.js';
+import {
+  describeWithRedis,
+  LONG_COMMAND_TIMEOUT,
+  redisOptions,
+  sharedRedisUrl,
+  uniquePrefix,
+} from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
-import { microservice, redisOptions } from '../entry-points/microservice.js';
+import { microservice } from '../entry-points/microservice.js';
 import { gateway } from '../entry-points/sockets.js';
 import { locksOf, NestFixture, shuttingDown } from '../support/nest-fixture.js';
 

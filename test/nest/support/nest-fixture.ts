@@ -11,7 +11,6 @@ import {
   type RedisLockModuleOptions,
 } from 'nestjs-redis-lock';
 import { ClientFixture } from '../../support/client-fixture.js';
-import { CommandLog } from '../../support/command-log.js';
 import { newRedis, LONG_COMMAND_TIMEOUT, sharedRedisUrl } from '../../support/redis.js';
 import { isTaskRecord } from '../../support/task-records.js';
 import { leftOf, waitFor } from '../../support/wait-for.js';
@@ -124,14 +123,12 @@ export class NestFixture extends ClientFixture {
     expect(await leftOf(left)).toEqual([]);
   }
 
-  /** Starts watching for commands on a key. Call it before the command is sent, and then await `requested`. */
+  /** Call it before a caller asks for a held key. `requested` then waits until Redis has queued that caller. */
   async watchRequests(key: string): Promise<{ requested: () => Promise<void> }> {
-    const log = await CommandLog.start(this.redis);
-    this.closeLater(() => log.stop());
-    const isRequested = async (): Promise<boolean> => (await log.ofKey(this.redisKey(key))).length > 0;
-    return {
-      requested: async () => void (await waitFor(isRequested, { what: `Redis has received a command for ${key}` })),
-    };
+    const waiters = async (): Promise<number> => this.redis.zcard(`${this.redisKey(key)}:queue`);
+    const before = await waiters();
+    const isRequested = async (): Promise<boolean> => (await waiters()) > before;
+    return { requested: async () => void (await waitFor(isRequested, { what: `a caller is queued for ${key}` })) };
   }
 
   override async clear(): Promise<void> {

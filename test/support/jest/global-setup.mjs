@@ -1,8 +1,8 @@
 import vm from 'node:vm';
 import { refuseWindows } from '../../../scripts/lib/refuse-windows.mjs';
-import { startSharedRedis } from './start-shared-redis.mjs';
+import { setUpSharedServers } from './shared-servers.mjs';
 
-/** Checks what `npm test` takes care of, because an IDE starts Jest directly. Then starts the shared Redis. */
+/** Checks what `npm test` takes care of, because an IDE starts Jest directly. Then sets up the shared servers. */
 export default async function globalSetup() {
   refuseWindows();
   if (!('SourceTextModule' in vm)) {
@@ -11,5 +11,5 @@ export default async function globalSetup() {
         'In an IDE, set NODE_OPTIONS=--experimental-vm-modules, and run `npm run build` first.',
     );
   }
-  await startSharedRedis();
+  await setUpSharedServers();
 }
