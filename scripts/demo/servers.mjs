@@ -19,7 +19,7 @@ const durable = ['--appendonly', 'yes', '--appendfsync', 'always'];
 export async function startServers(cleanup, tell) {
   /** A unique prefix for every Redis key and database name of this run. */
   const name = `flash_sale_demo_${randomBytes(6).toString('hex')}`;
-  const tryDatabase = async (/** @type {string} */ url) => void (await createDatabase(url, name, cleanup));
+  const tryDatabase = async (/** @type {string} */ url) => void (await createDatabase(url, `${name}_check`, cleanup));
   const { redisUrl, databaseUrl } = await checkGivenServers({ tell, tryDatabase });
   if (redisUrl) cleanup.add(() => deleteKeys(redisUrl, name));
   const [redis, database] = await Promise.all([

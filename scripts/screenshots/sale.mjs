@@ -12,7 +12,7 @@ import { Nodes } from '../lib/sale/nodes.mjs';
  * @returns {Promise<string>} the URL of the sale's page
  */
 export async function openSale(cleanup) {
-  const { redis, database: server, name } = await startServers(cleanup);
+  const { redis, database: server, name } = await startServers(cleanup, console.error);
   const database = await createDatabase(server.url, name, cleanup);
   const control = new Control();
   const env = { REDIS_URL: redis.url, REDIS_PREFIX: name, DATABASE_URL: database.url };

@@ -11,7 +11,13 @@ const MIGRATIONS = 'CREATE TABLE migrations (id INT AUTO_INCREMENT PRIMARY KEY, 
 async function check(url: string, afterQuery?: () => Promise<unknown>): Promise<void> {
   const source = await new DataSource({ type: 'mysql', url }).initialize();
   const query = source.query.bind(source);
-  source.query = (sql: string) => query(sql).finally(afterQuery as () => void);
+  source.query = async <Result>(sql: string): Promise<Result> => {
+    try {
+      return await query<Result>(sql);
+    } finally {
+      await afterQuery?.();
+    }
+  };
   try {
     await refuseForeignDatabase(source);
   } finally {

@@ -6,6 +6,7 @@ import { Cleanup } from '../../scripts/lib/cleanup.mjs';
 import { queryServer } from '../../scripts/lib/given-servers.mjs';
 import { addressOf } from '../../scripts/lib/given-urls.mjs';
 import { run } from '../../scripts/lib/run.mjs';
+import { createDatabase } from '../../scripts/lib/sale/database.mjs';
 import { freePort, startMariadb, startRedis } from '../../scripts/lib/servers.mjs';
 import type { MariadbServer, RedisServer } from '../../scripts/lib/servers.mjs';
 import { CommandLog } from '../support/command-log.js';
@@ -100,7 +101,8 @@ describeWithServers("On another project's servers", () => {
     const before = await contents();
     setEnv({ REDIS_URL: redisUrl(), DATABASE_URL: `${databaseUrl()}?ssl=true` });
     const [demo, lines] = [new Cleanup(), [] as string[]];
-    const { name } = await startServers(demo, (line) => lines.push(line));
+    const { name, database } = await startServers(demo, (line) => lines.push(line));
+    await createDatabase(database.url, name, demo);
     await connect().mset(`${name}:on:report`, 1, `{${name}:on:report}:fence`, 1);
     await demo.run();
     expect(lines).toEqual([

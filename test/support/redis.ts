@@ -17,7 +17,9 @@ export function sharedRedisUrl(): string {
   return url;
 }
 
-type ServerOptions = Pick<RedisOptions, 'host' | 'port' | 'path' | 'family' | 'tls' | 'username' | 'password' | 'db'>;
+type ServerOptions = Pick<RedisOptions, 'host' | 'port' | 'path' | 'family' | 'username' | 'password' | 'db'> & {
+  tls?: object;
+};
 
 /** The shared Redis as connection options, with all that its URL says. */
 export function redisOptions(): ServerOptions {
