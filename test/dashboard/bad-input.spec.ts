@@ -9,7 +9,10 @@ import { PageStream } from './support/page-stream.js';
 
 describeWithRedis('The dashboard survives', () => {
   const fixture = NestFixture.use();
-  const channel = (): string => `${fixture.prefix}:inbox:@everybody/1`;
+  const channel = (): string => {
+    const { db } = fixture.redis.options;
+    return `${fixture.prefix}:inbox:@everybody/1${db ? `@db${db}` : ''}`;
+  };
 
   test('malformed reports', async () => {
     const server = await fixture.server({ imports: [dashboard()] });
