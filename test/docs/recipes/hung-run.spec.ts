@@ -1,0 +1,82 @@
+import { expect, test } from '@jest/globals';
+import { CronJob } from 'cron';
+import { currentTask, type GuardOptions } from 'nestjs-redis-lock/core';
+import { cli } from '../../cli/support/cli.js';
+import { LockFixture } from '../../support/lock-fixture.js';
+import { describeWithRedis } from '../../support/redis.js';
+import { waitFor } from '../../support/wait-for.js';
+import { sections } from '../markdown.js';
+import { readPage } from '../pages.js';
+
+const cronTime = '* * * * * *';
+
+/** What someone who follows the steps can do. */
+interface Operator {
+  /** Runs a command, and returns its output. */
+  run(command: string): Promise<string>;
+  stopProcess(): Promise<unknown>;
+}
+
+/** The sentences of the numbered steps. */
+function sentences(): string[] {
+  const section = sections(readPage('docs/dashboard-and-cli.md')).get('Stopping a hung run') ?? '';
+  const steps = section.split(/^\d\. /m).slice(1);
+  return steps.flatMap((step) => step.replaceAll(/\s+/g, ' ').split(/(?<=\.) /));
+}
+
+/** Runs the steps' commands in order. A sentence with "If" or "Otherwise" depends on a line of the last output. */
+async function followSteps(operator: Operator): Promise<void> {
+  let output = '';
+  let tick = '';
+  let hasLine = false;
+  for (const sentence of sentences()) {
+    const label = /^If [^"]*"(.+?)"/.exec(sentence)?.[1];
+    if (label) hasLine = output.includes(`\n${label} `);
+    if (label ? !hasLine : hasLine && sentence.startsWith('Otherwise')) continue;
+    if (sentence.startsWith('Stop that process')) await operator.stopProcess();
+    for (const [, command = ''] of sentence.matchAll(/`((?:tasks|release) .+?)`/g)) {
+      output = await operator.run(command.replace('<name>', 'export').replace('<time>', tick));
+      tick ||= / running .* (\S+Z) /.exec(output)?.[1] ?? '';
+    }
+  }
+}
+
+describeWithRedis('The steps for stopping a hung run', () => {
+  const fixture = LockFixture.use();
+
+  test.each<GuardOptions>([{}, { catchUp: '6h' }, { attempts: 3 }])('redo its tick once, with %j', async (options) => {
+    const hungNode = fixture.process(new URL('hung-run.mjs', import.meta.url), { cronTime, options });
+    const hung = (await hungNode.waitForEvent('hung'))['tick'];
+
+    const done: unknown[] = [];
+    const locks = fixture.client({ logger: { warn: () => {} } });
+    const onTick = locks.guard('export', async () => void done.push(currentTask().tick), {
+      ...options,
+      job: () => job,
+    });
+    const job: CronJob = CronJob.from({ cronTime, onTick, start: true });
+    fixture.closeLater(async () => job.stop());
+    await waitFor(() => job.lastDate(), { what: 'the run hangs across a later tick' });
+
+    await followSteps({
+      async run(command) {
+        const args = [...command.split(' '), '--url', fixture.url, '--prefix', fixture.prefix];
+        const result = await cli(command === 'tasks export' ? args : [...args, '--yes']);
+        expect({ command, ...result }).toMatchObject({ code: 0 });
+        // A person is slower than the schedule.
+        if (command.startsWith('tasks resume')) {
+          const resumedAt = Date.now();
+          await waitFor(() => done.some((tick) => Number(tick) > resumedAt), { what: 'a new tick has run' });
+        }
+        return result.stdout;
+      },
+      async stopProcess() {
+        hungNode.kill('SIGKILL');
+        return hungNode.exit();
+      },
+    });
+
+    expect((await locks.listTasks())[0]?.pause).toBeUndefined();
+    expect(done.filter((tick) => tick === hung)).toEqual([hung]);
+  });
+});
