@@ -39,7 +39,7 @@ describeWithRedis("The start of an app with a locked GraphQL field, and warnings
     );
     await fixture.server({ imports, providers: [Orders], lock: { warnings: 'throw' } });
     const warning = expect.stringMatching(
-      /HANDLER_NOT_INTERCEPTED.*Orders\.total does nothing.*fieldResolverEnhancers/,
+      /HANDLER_NOT_INTERCEPTED.*Orders\.total does nothing.*fieldResolverEnhancers: \['interceptors'\]\.$/,
     );
     expect(fixture.logs.of('warn')).toEqual(Array(count).fill(warning));
   });
