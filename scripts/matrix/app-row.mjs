@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { until } from '../lib/until.mjs';
 import { inStyleOf } from './page-app.mjs';
+import { oldestTypescript } from './promised.mjs';
 import { withRedis, withTwoNodes } from './running-app.mjs';
 
 const template = fileURLToPath(new URL('app', import.meta.url));
@@ -37,6 +38,7 @@ export async function tryApp(row, project, { tarball }, withCli = true) {
     await withRedis((url) => test(row, project, url));
   }
   await lockOverHttp(project, row.bare);
+  if (row.oldest) await tryOldestTypescript(project);
 }
 
 /**
@@ -122,6 +124,30 @@ async function test({ esm, runner, packages }, project, url) {
 async function tryOptionalPeers(project) {
   project.write('optional-peers.mjs', await readFile(join(template, 'optional-peers.mjs'), 'utf8'));
   await withRedis(async (url) => void (await project.run('node', ['optional-peers.mjs'], { REDIS_URL: url })));
+}
+
+/**
+ * Builds the app again with the settings of `nest new` 10, and runs it. This comes last, because the types of the test
+ * runner need a newer compiler.
+ *
+ * @param {import('./project.mjs').Project} project
+ */
+async function tryOldestTypescript(project) {
+  await project.npmInstall(`typescript@~${oldestTypescript}.0`, '@types/node@20.3.1');
+  assert.ok((await project.bin('tsc', ['--version'])).startsWith(`Version ${oldestTypescript}.`));
+  const compilerOptions = {
+    module: 'commonjs',
+    target: 'ES2021',
+    emitDecoratorMetadata: true,
+    experimentalDecorators: true,
+    outDir: './dist',
+    skipLibCheck: true,
+    strict: true,
+    types: ['node'],
+  };
+  project.write('tsconfig.json', { compilerOptions, include: ['src'] });
+  await project.bin('tsc', ['-p', 'tsconfig.build.json']);
+  await lockOverHttp(project);
 }
 
 /** @param {{ ask: (path: string, method: 'GET') => Promise<{ status: number, text: string }> }[]} nodes */

@@ -45,12 +45,12 @@ const vitest = { vitest: '4.1.12', vite: '8.0.0' };
 /**
  * Apps like those from `nest new`. `bare`: has no optional peers. `testNeedsNode`: the lowest major Node version on
  * which the runner can load the app; older versions skip the row's tests. `oldest`: also uses TypeORM and the
- * OpenTelemetry API.
+ * OpenTelemetry API, and is built again with the oldest TypeScript.
  */
 export const appRows = [
   {
     name: 'oldest',
-    what: 'The oldest version of each peer, CommonJS, Jest with ts-jest',
+    what: 'The oldest version of each peer and of TypeScript, CommonJS, Jest with ts-jest',
     esm: false,
     runner: 'jest',
     oldest: true,
