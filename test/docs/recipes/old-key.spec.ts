@@ -30,7 +30,7 @@ describeWithRedis('The upgrade step that keeps a key of 1.0.3', () => {
     ['pay-<args.tenant?>-<0.id>', 'pay--3f2a%2D77c1_b'],
     ['pay:<0.id>_<args.tenant?>', 'pay:3f2a-77c1%5Fb_'],
   ])("doesn't repeat a payment that was stored under %s", async (template, oldKey) => {
-    const charge = jest.fn((_id: string) => 'second');
+    const charge = jest.fn((id: string) => `charged ${id} again`);
     @Injectable()
     class Payments {
       @Idempotent(followStep(template))
