@@ -1,7 +1,7 @@
 import { LockBusyError, LockTimeoutError, LockUnavailableError, type LockError } from '../shared/lock.errors.js';
 import { ALREADY_HELD_REMEDY, type LockHolder, type TimeoutCause } from '../shared/holder-messages.js';
 import type { HeldReply } from '../store/lock-store.js';
-import { HEALTHY_MS } from './commands/command-timeout.js';
+import { NORMAL_LATENCY_MS } from './commands/command-timeout.js';
 import type { Hold } from './holding/hold.js';
 import type { KeyName } from './model/key-name.js';
 import type { LockSettings } from './model/settings.js';
@@ -67,7 +67,7 @@ export function queueTimeoutError(
   const holder = queue.holderFor(request);
   if (!holder || unreachable) {
     const known = unreachable?.cause instanceof LockUnavailableError ? unreachable.cause : undefined;
-    const premature = !unreachable || known?.premature || (known?.late && request.settings.waitMs < HEALTHY_MS);
+    const premature = !unreachable || known?.premature || (known?.late && request.settings.waitMs < NORMAL_LATENCY_MS);
     return noReplyError(request.key.text, waitedMs, unreachable?.cause, premature);
   }
   return lockTimeoutError(
@@ -104,7 +104,7 @@ export function lockTimeoutError(
   const holds = enclosingHolds.filter((hold) => !settings.reentrant || hold.key.text !== key.text);
   const holding = holds.map((hold) => hold.key.text);
   const areOfOneKind = [settings, ...holds.map((hold) => hold.settings)].every(
-    (each) => !each.share && !each.belongsToFeature,
+    (each) => !each.share && !each.isManaged,
   );
   const together = areOfOneKind ? [...new Set([...holding, ...keys.map(({ text }) => text)])] : [];
   return new LockTimeoutError(key.text, waitedMs, holder, waiting, holding, together, likelyCause);

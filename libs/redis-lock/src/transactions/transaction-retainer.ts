@@ -6,7 +6,7 @@ import type { TimeoutCause } from '../shared/holder-messages.js';
 import type { Warnings } from '../shared/warnings.js';
 import { callerTransactions } from './holding/context.js';
 import { Enlistment, guardsRows } from './holding/enlistment.js';
-import { explainKeptByHand, noticeIfGuessed, onKept } from './holding/started-by-hand.js';
+import { explainKeptByHand, warnIfScopeGuessed, onKept } from './holding/started-by-hand.js';
 import { onRelease, replay } from './watching/lost-updates.js';
 import { onCallEnded } from './watching/nested-calls.js';
 import { PoolWaiters } from './watching/pool-waiters.js';
@@ -34,7 +34,7 @@ export class TransactionRetainer implements Retainer {
     try {
       const handle = await acquiring;
       Enlistment.of(handle.scope).enter(settings);
-      if (handle.scope.parent) noticeIfGuessed(handle.scope.parent);
+      if (handle.scope.parent) warnIfScopeGuessed(handle.scope.parent);
       return handle;
     } finally {
       this.poolWaiters?.delete(request, presumed);
@@ -43,7 +43,7 @@ export class TransactionRetainer implements Retainer {
   }
 
   retain(scope: LockScope, reopen: (scope: LockScope) => LockScope): boolean {
-    if (!scope.isCall && !scope.isKept) this.enlistHandle(scope);
+    if (!scope.isCall && !scope.isRetained) this.enlistHandle(scope);
     const enlistment = Enlistment.find(scope);
     const keeper = enlistment?.end();
     const successor = keeper && reopen(scope);
@@ -68,7 +68,7 @@ export class TransactionRetainer implements Retainer {
   private enlistHandle(scope: LockScope): void {
     const { hold, enteredAt } = scope;
     for (const transaction of callerTransactions().open) {
-      if (transaction.beganAt < enteredAt || hold.settings.belongsToFeature || !hold.owner.isEnabled) continue;
+      if (transaction.beganAt < enteredAt || hold.settings.isManaged || !hold.owner.isEnabled) continue;
       if (!guardsRows(hold.settings)) continue;
       Enlistment.of(scope).footprint.add(transaction, 'query');
       if (isWatched(scope)) replay(transaction, scope);

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { LockClient } from '../../client/lock-client.js';
-import { isPermanent } from '../../store/redis/errors/redis-errors.js';
+import { isPermanentReply } from '../../store/redis/errors/redis-errors.js';
 import { withClient } from '../connection/client.js';
 import { LocalServer } from '../dashboard/local-server.js';
 import { waitForExitSignal } from '../exit-signal.js';
@@ -62,7 +62,7 @@ async function failOnPermanentError(client: LockClient): Promise<void> {
   try {
     await client.list({ limit: 1 });
   } catch (error) {
-    if (isPermanent(error)) throw error;
+    if (isPermanentReply(error)) throw error;
   }
 }
 

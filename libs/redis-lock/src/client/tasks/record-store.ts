@@ -30,7 +30,7 @@ export const BRIEF_LOCK = {
   maxHoldMs: Infinity,
   reentrant: false,
   emitsNoEvents: true,
-  belongsToFeature: true,
+  isManaged: true,
 } satisfies Partial<LockSettings>;
 
 /**

@@ -22,4 +22,4 @@ export function commandTimeoutError(key: string, limitMs: number): LockUnavailab
 export const UNREACHABLE_FRACTION = 0.5;
 
 /** A healthy Redis can take this long to receive a command, in ms. */
-export const HEALTHY_MS = 250;
+export const NORMAL_LATENCY_MS = 250;

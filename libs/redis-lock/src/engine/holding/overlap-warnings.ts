@@ -15,14 +15,14 @@ export class OverlapWarnings {
     // Check in a microtask: when an Observable is unsubscribed, nested Observables end synchronously right after it.
     if (scope.hasNestedCall) void Promise.resolve().then(() => this.onOutlived(scope));
     const { parent, caller } = scope;
-    if (parent && !scope.isKept && (parent.isOutlived || caller?.isListener?.())) this.report(scope, parent);
+    if (parent && !scope.isRetained && (parent.isOutlived || caller?.isListener?.())) this.report(scope, parent);
   }
 
   private onOutlived(scope: LockScope): void {
     scope.isOutlived = true;
     // Report now. By the time the nested call ends, it's too late to fail the outer call.
     const { nested } = scope;
-    if (nested?.running && !nested.isKept && this.warnings.throws('NESTED_CALL_NOT_AWAITED'))
+    if (nested?.running && !nested.isRetained && this.warnings.throws('NESTED_CALL_NOT_AWAITED'))
       this.report(nested, scope);
   }
 
@@ -44,6 +44,6 @@ export class OverlapWarnings {
           { once },
         );
     // A scheduled task must not fail here: the timer that calls it wouldn't handle the rejection.
-    if (error && (parent.parent || !hold.settings.belongsToFeature)) parent.misuse ??= error;
+    if (error && (parent.parent || !hold.settings.isManaged)) parent.misuse ??= error;
   }
 }

@@ -20,10 +20,11 @@ export interface LockSettings {
   /** The share of a semaphore or read/write lock; undefined for a plain lock. */
   readonly share: Share | undefined;
   /**
-   * Whether the lock is part of a scheduled task, an idempotent call or an election. A call can't take such a lock
-   * together with others.
+   * Whether a scheduled task, an idempotent call or an election manages the lock. Such a lock is never released in the
+   * background, logs no slow wait, and is left out of most checks of transactions. A misuse doesn't fail its own call,
+   * and no error advises taking it together with other keys.
    */
-  readonly belongsToFeature?: boolean;
+  readonly isManaged?: boolean;
   /** Whether the caller continues without the lock if it's busy, so that this isn't an error. */
   readonly optional?: boolean;
   /** Whether the caller has requested a later run, so that a long wait deserves no warning. */

@@ -186,7 +186,7 @@ export class Monitor {
     counts.contentions++;
     if (!settings.isCandidate) this.counts.recordKeyWait(key.text, waitedMs);
     // Some callers are expected to wait indefinitely, such as the candidates in an election.
-    if (settings.belongsToFeature || settings.expectsToWait || waitedMs < this.slowWaitMs) return;
+    if (settings.isManaged || settings.expectsToWait || waitedMs < this.slowWaitMs) return;
     logSlowWait(this.slowWaits, { key: key.text, template, waitedMs, outcome, holder: waitsFor?.holder });
   }
 }

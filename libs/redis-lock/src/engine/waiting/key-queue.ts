@@ -6,7 +6,7 @@ import type { LockHolder } from '../../shared/holder-messages.js';
 import type { HeldReply, Share } from '../../store/lock-store.js';
 import { canHandOver, fitsNextCaller } from '../holding/hand-over.js';
 import { type Hold, type Lease, type Successors } from '../holding/hold.js';
-import { HEALTHY_MS } from '../commands/command-timeout.js';
+import { NORMAL_LATENCY_MS } from '../commands/command-timeout.js';
 import type { QueuedSuccessor } from '../commands/releases.js';
 import { isQueuing } from '../model/settings.js';
 import { isReader } from '../model/shares.js';
@@ -208,7 +208,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     if (!this.undecided) return;
     for (const request of requestsOf(contender, () => this.representedRequests().toReversed())) {
       const isSurplus = !request.waitsFor && this.waiterCount > request.settings.maxWaiters;
-      if (isSurplus && request.elapsedMs > HEALTHY_MS) request.stop(error);
+      if (isSurplus && request.elapsedMs > NORMAL_LATENCY_MS) request.stop(error);
     }
   }
 

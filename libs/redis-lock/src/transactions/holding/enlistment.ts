@@ -22,7 +22,7 @@ export function guardsOf(transaction: Transaction | undefined): readonly LockSco
   // `acquire` sets no context, so its handle guards whatever the transaction around it sends.
   for (const scope of transaction?.entered ?? []) {
     if (!scope.running) transaction?.entered.delete(scope);
-    else if (!scope.isCall && !scope.hold.settings.belongsToFeature) scopes.push(scope);
+    else if (!scope.isCall && !scope.hold.settings.isManaged) scopes.push(scope);
   }
   return scopes.filter(({ hold }) => hold.owner.isEnabled && guardsRows(hold.settings));
 }

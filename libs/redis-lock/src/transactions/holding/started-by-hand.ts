@@ -23,8 +23,8 @@ export function onKept(scope: LockScope, { hasCallback, entered }: Transaction):
 }
 
 /** Logs a notice if the caller has found a kept scope only through a mark that may have leaked from other work. */
-export function noticeIfGuessed(scope: LockScope): void {
-  if (!scope.isKept) return;
+export function warnIfScopeGuessed(scope: LockScope): void {
+  if (!scope.isRetained) return;
   const { open, openMarks } = callerTransactions();
   for (const { isPrivate, transaction } of openMarks) {
     if (isPrivate || !transaction || open.includes(transaction)) continue;

@@ -28,6 +28,6 @@ export function reportMisuse(
   const error = logOnce(scope, code, what);
   if (!transaction || transaction.isCommitting || Enlistment.find(scope)?.hasCommitted) return undefined;
   transaction.misuse ??= error;
-  if (!scope.hold.settings.belongsToFeature) scope.misuse ??= error;
+  if (!scope.hold.settings.isManaged) scope.misuse ??= error;
   return error;
 }

@@ -66,7 +66,7 @@ export class StatementWatcher {
     if (transaction?.hasCallback && !transaction.holdsLocks) remember(transaction, sql, isSelect);
     for (const scope of scopes) onNestedStatement(scope, database);
     // The lock of an idempotent call or a task decides whether the work runs, and doesn't guard the rows that it reads.
-    const guards = scopes.filter(({ hold }) => !hold.settings.belongsToFeature);
+    const guards = scopes.filter(({ hold }) => !hold.settings.isManaged);
     if (!isSelect) onWrite(guards, database, transaction, sql);
     if (guards.length === 0) return;
     if (!isSelect) return void lastWrites.set(runner, { sql, guards });

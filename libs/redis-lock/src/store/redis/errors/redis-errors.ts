@@ -175,7 +175,7 @@ export function explainRedisError(error: unknown): string | undefined {
 }
 
 /** Whether Redis replied with an error that lasts until an operator fixes it, such as a wrong password. */
-export function isPermanent(error: unknown): boolean {
+export function isPermanentReply(error: unknown): boolean {
   const text = toText(isLockError(error) ? error.cause : error);
   return findKnownError(text)?.retryable === false;
 }
