@@ -40,7 +40,7 @@ export abstract class LockInspector extends LockRunner {
   async inspect(key: string | LockKey): Promise<LockDetails> {
     const { text } = this.checkKey(key);
     const admin = requireAdmin(this.deps.store, text);
-    return toLockDetails(await this.callStore(text, async () => admin.describe(text), true));
+    return toLockDetails(await this.callStore(text, async () => admin.describe(text), { once: true }));
   }
 
   /**
@@ -55,7 +55,7 @@ export abstract class LockInspector extends LockRunner {
     const listOptions = resolveListOptions(options);
     const admin = requireAdmin(this.deps.store, listOptions.match);
     return listLocks(listOptions, async (command) =>
-      this.callStore(listOptions.match, async () => admin.list(command), true),
+      this.callStore(listOptions.match, async () => admin.list(command), { once: true }),
     );
   }
 
@@ -72,7 +72,9 @@ export abstract class LockInspector extends LockRunner {
     const { by, member } = resolveForceOptions(options, name.text);
     const admin = requireAdmin(this.deps.store, name.text);
     // Never retried: a second command could take the lock from the next holder.
-    const reply = await this.callStore(name.text, async () => admin.force({ key: name.text, member, by }), true);
+    const reply = await this.callStore(name.text, async () => admin.force({ key: name.text, member, by }), {
+      once: true,
+    });
     return reportForcedRelease(this, name, by, reply);
   }
 

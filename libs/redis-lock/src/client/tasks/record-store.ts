@@ -143,7 +143,9 @@ export class TaskRecordStore {
     const { engine, deps } = this.locks;
     if (!deps.store.readTrace) return undefined;
     const key = historyKey(this.name);
-    return parseHistory(await engine.send(key, async (store) => store.readTrace?.(key), true).catch(() => undefined));
+    return parseHistory(
+      await engine.send(key, async (store) => store.readTrace?.(key), { once: true }).catch(() => undefined),
+    );
   }
 
   /**

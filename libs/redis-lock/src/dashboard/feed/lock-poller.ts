@@ -116,7 +116,9 @@ export class LockPoller {
 
   private async listPage(cursor: string | undefined): Promise<ListReply> {
     const { client } = this.deps;
-    return client.callStore('*', async (store) => requireAdmin(store, '*').list({ limit: PAGE_SIZE, cursor }), true);
+    return client.callStore('*', async (store) => requireAdmin(store, '*').list({ limit: PAGE_SIZE, cursor }), {
+      once: true,
+    });
   }
 
   private rowOf(lock: LockDetails): LockRow {
