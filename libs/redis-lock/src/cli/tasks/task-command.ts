@@ -1,3 +1,4 @@
+import { Option } from 'commander';
 import { CONNECTION_FLAGS } from '../connection/flags.js';
 import { printable } from '../../shared/printable.js';
 
@@ -16,10 +17,7 @@ export function listCommand(given: object): string {
 function connectionFlags(given: object): string[] {
   return CONNECTION_FLAGS.toReversed().flatMap(([usage]) => {
     const [flag = '', placeholder = ''] = usage.split(' ');
-    const value: unknown = Reflect.get(
-      given,
-      flag.slice(2).replace(/-(\w)/, (_, first: string) => first.toUpperCase()),
-    );
+    const value: unknown = Reflect.get(given, new Option(usage).attributeName());
     if (typeof value !== 'string') return value ? [flag] : [];
     // Such a URL may contain a password.
     return [flag, placeholder.startsWith('<url') && /[@?]/.test(value) ? '<url>' : quote(value)];

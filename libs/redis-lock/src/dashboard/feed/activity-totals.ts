@@ -40,7 +40,7 @@ export class ActivityTotals {
   }
 }
 
-export function toActivityPoint(at: number, byTemplate: ByTemplate): ActivityPoint {
+function toActivityPoint(at: number, byTemplate: ByTemplate): ActivityPoint {
   const total = newTally();
   for (const tally of byTemplate.values()) add(total, tally);
   const templates = [...byTemplate].map(([template, tally]) => [template, toFigures(tally)] as const);

@@ -40,7 +40,7 @@ abstract class OutermostModule implements OnModuleInit, OnApplicationBootstrap {
 
 /** Waits for locked work before the application closes what that work needs. */
 @Module({ providers: [LockInstances], exports: [LockInstances] })
-export class RedisLockFirstModule extends OutermostModule implements OnModuleDestroy, OnApplicationShutdown {
+class RedisLockFirstModule extends OutermostModule implements OnModuleDestroy, OnApplicationShutdown {
   async onModuleDestroy(): Promise<void> {
     await this.instances.forAll(async (locks) => locks.beginShutdown());
   }

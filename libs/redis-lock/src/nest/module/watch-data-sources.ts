@@ -1,5 +1,6 @@
 import { inspect, types } from 'node:util';
 import { DiscoveryService, type ModulesContainer } from '@nestjs/core';
+import { isObject } from '../../shared/type-guards.js';
 import { watchDataSource } from '../../transactions/typeorm/watch-data-source.js';
 import type { DataSourceLike } from '../../transactions/typeorm/typeorm-types.js';
 import type { LockService } from '../service/lock.service.js';
@@ -71,8 +72,4 @@ function valuesOf(owner: unknown): unknown[] {
 function ownValue(owner: unknown, name: string): unknown {
   const value: unknown = isObject(owner) ? Object.getOwnPropertyDescriptor(owner, name)?.value : undefined;
   return types.isProxy(value) ? undefined : value;
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
 }
