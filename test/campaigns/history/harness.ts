@@ -97,7 +97,7 @@ export class Harness {
     await waitFor(async () => (await this.redis.zcard(`${this.lock}:queue`)) === members);
   }
 
-  /** Waits until these actors can receive grants. Others may listen too: a holder does after a while. */
+  /** Waits until these actors can receive grants. It checks their own inboxes, because a long holder opens one too. */
   async untilListening(...actors: Actor[]): Promise<void> {
     const wanted = actors.map(
       ({ client }) => `${this.prefix}:inbox:${String(Reflect.get(engineOf(client), 'instance'))}`,
@@ -128,7 +128,7 @@ export class Harness {
     await this.untilQuiet(actor);
   }
 
-  /** Waits for more turns than a message takes that a network has let through. */
+  /** Waits until messages under way have arrived. A new connection and a PING take longer than any of them. */
   async untilReceived(): Promise<void> {
     const probe = newRedis(this.fixture.server.url);
     await probe.ping().finally(() => probe.disconnect());

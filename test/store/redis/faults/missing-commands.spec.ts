@@ -13,7 +13,7 @@ import { waitFor } from '../../../support/wait-for.js';
 const NO_PUB_SUB =
   /^\[PUBSUB_REFUSED\] Redis refuses pub\/sub \(.+\), so waiters fall back to polling.+ Grant SUBSCRIBE, PUBLISH and/;
 
-/** What is sent beside the scripts of the locks, and what the one warning says where it is not to be had. */
+/** The commands that the library sends besides its scripts, each with the warning that a server without it causes. */
 const COMMANDS: Record<string, RegExp | undefined> = {
   INFO: /^\[EVICTION_UNKNOWN\] This Redis has no INFO \(.+\), so its eviction policy cannot be checked\. Move any cache .+ Then set maxmemory-policy noeviction, on replicas too\./,
   SCRIPT: undefined,
@@ -145,7 +145,7 @@ describeWithRedisServer('A server that lacks a command outside the scripts', () 
         message: expect.stringMatching(says),
       });
     }
-    // Nobody could know at the start that there are such locks.
+    // The warning about the quorum comes with the first call, because only that call's options ask for one.
     expect(fixture.warnings).toEqual([
       expect.stringMatching(/^\[EVICTION_UNKNOWN\] This Redis has no INFO/),
       expect.stringMatching(says),
@@ -156,7 +156,7 @@ describeWithRedisServer('A server that lacks a command outside the scripts', () 
     'with SELECT %s, refuses locks in another database, and writes none to database 0',
     async (_, lacking) => {
       const client = fixture.client({ connection: { ...(await lacking('SELECT')), db: 5 } });
-      // It does not pass by itself, so the log has it from the start, once.
+      // A refused SELECT lasts until an operator acts, so the client logs it once, as soon as it connects.
       await waitFor(() => fixture.warnings.length > 0);
       expect(await rejection(client.acquire('order', { wait: '30s' }))).toMatchObject({
         retryable: false,

@@ -36,7 +36,8 @@ function providersOf(modules: ModulesContainer): ReturnType<DiscoveryService['ge
 
 /**
  * A provider may be the data source, or a manager, repository or service that refers to it. The application's
- * proxies are left alone, because they may be lazy. Those of Nest's `instrument` wrap `ownProvider` too.
+ * proxies are left alone, because they may be lazy. Nest's option `instrument` puts a proxy around every
+ * provider, so a provider is skipped only if it has more proxies than `ownProvider`, which is ours.
  */
 function dataSourcesOf(wrapper: { readonly instance: unknown }, ownProvider: object): DataSourceLike[] {
   try {

@@ -17,8 +17,8 @@ export function findAbandoned({ record }: Facts): Finding {
 }
 
 /**
- * Retries a failed attempt after its delay and an abandoned one at once, but not during a pause. A plain task can have
- * such an attempt if a deployment has removed `catchUp` and `attempts`.
+ * Retries a failed attempt after its delay and an abandoned one at once, but not during a pause. A task without `catchUp`
+ * or `attempts` comes here too, if its record still has an attempt from a deployment that had those options.
  */
 export function retryOrGiveUp(facts: RuleFacts): Finding {
   const { record, settings, policy, now } = facts;

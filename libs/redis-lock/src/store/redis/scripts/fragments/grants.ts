@@ -51,8 +51,8 @@ end
 /**
  * `heldReply(member, place, rejoined, field, left)`: builds the 'held' reply for a member that doesn't own the lock.
  * `field` and `left` are the holder and its remaining time, and are looked up if missing. During a cooldown, the reply
- * also names the last holder, so that a member whose grant arrives only now can tell that the grant is outdated. A
- * lock that has expired during the script counts as a cooldown that ends now.
+ * also names the last holder, by its token: a waiter ignores grants up to that token, which a slow message may
+ * still deliver. A lock that has expired during the script counts as a cooldown that ends now.
  */
 export const HELD_REPLY = lua`${CURRENT}${LISTENERS}
 local function heldReply(member, place, rejoined, field, left)
