@@ -32,7 +32,7 @@ export type IdempotencyScope = string | ((request: never) => string | LockKey);
  *
  * A request that reuses a key with another method, URL or body gets a 422. A request without exactly one key gets a
  * 400. A request that arrives while the first is still running gets a 409 with `Retry-After`. Errors aren't stored,
- * whether they're thrown or are responses with a status of 400 and above.
+ * whether the handler throws them or sets a status of 400 and above. A failure that it only returns is stored.
  *
  * **Clients choose their own keys, so the scope must identify the client.** Otherwise, one account can get the
  * responses of another. With tenants, it must name the tenant too, because the request's host isn't compared.
