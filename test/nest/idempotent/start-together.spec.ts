@@ -175,6 +175,13 @@ describeWithRedis('Idempotent requests of one turn of the event loop', () => {
     expect(await bodiesOf(server, ['A'])).toEqual(['paid']);
   });
 
+  test('go on if a mock makes the wait fail', async () => {
+    const server = await fixture.server({ controllers: [oneRoute(() => 'paid')] });
+    const mock = jest.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined);
+    fixture.closeLater(() => mock.mockRestore());
+    expect(await bodiesOf(server, ['A', 'B'])).toEqual(['paid', 'paid']);
+  });
+
   test.each([
     'timers are mocked before the import',
     'timers are mocked after the import',
