@@ -62,7 +62,9 @@ describe.each(['redis', 'memory'] as const)('Callers that ask at once, with wait
       await attempt(client, name, caller, async () => {
         ran.push(caller);
         await fixture.sleep(500);
-      }).catch((error: unknown) => expect(error).toBeInstanceOf(LockBusyError));
+      }).catch((error: unknown) => {
+        if (!(error instanceof LockBusyError)) throw error;
+      });
     });
     await Promise.all(calls);
     return ran;

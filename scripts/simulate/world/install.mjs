@@ -34,7 +34,7 @@ export function install(time, scheduler, random) {
     pause: (ms, value, { signal } = {}) =>
       new Promise((resolve, reject) => {
         signal?.throwIfAborted();
-        signal?.addEventListener('abort', () => reject(signal.reason), { once: true });
+        signal?.addEventListener('abort', () => reject(new Error('aborted')), { once: true });
         setTimeout(() => resolve(value), ms);
       }),
     random,
