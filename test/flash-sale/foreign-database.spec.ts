@@ -56,6 +56,13 @@ describeWithMariadbServer('The example app', () => {
     await expect(check(database.url)).resolves.toBeUndefined();
   });
 
+  test('accepts its own database after a table was dropped', async () => {
+    const database = await newDatabase(MIGRATIONS);
+    await database.migrate();
+    await database.query('DROP TABLE payment');
+    await expect(check(database.url)).resolves.toBeUndefined();
+  });
+
   test.each([1, 2, 3, 4, 5, 6, 7])('accepts the tables that another node creates after its statement %d', async (n) => {
     const database = await newDatabase(MIGRATIONS);
     let sent = 0;
