@@ -7,7 +7,7 @@
  */
 export function givenDatabaseUrl() {
   const url = process.env.DATABASE_URL ?? '';
-  return /^(mysql|mariadb)[\w+]*:/.test(url) ? url : undefined;
+  return /^\s*(mysql|mariadb)[\w+]*:/i.test(url) ? url : undefined;
 }
 
 /**

@@ -99,7 +99,7 @@ describeWithServers("On another project's servers", () => {
 
   test('the demo names them, and deletes its own keys and databases', async () => {
     const before = await contents();
-    setEnv({ REDIS_URL: redisUrl(), DATABASE_URL: `${databaseUrl()}?ssl=true` });
+    setEnv({ REDIS_URL: redisUrl(), DATABASE_URL: ` ${databaseUrl().replace('mysql', 'MYSQL')}?ssl=true` });
     const [demo, lines] = [new Cleanup(), [] as string[]];
     const { name, database } = await startServers(demo, (line) => lines.push(line));
     await createDatabase(database.url, name, demo);
