@@ -183,6 +183,8 @@ export function testPromises(backend: Backend): void {
       ])('%s ends the wait', async (_, options, code, atMs) => {
         const scene = new Scene(fixture, way);
         await scene.occupy({});
+        // Several keys are tried again if another client has only just taken one.
+        await fixture.sleep(110);
         const refused = recordEvents(scene.client, 'refused');
         const { result, ms } = await timed(async () => rejection(scene.call(options(), async () => undefined)));
         expect(result).toMatchObject({ code, key: KEY });
