@@ -135,7 +135,15 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
       if (isSince(release, '8f68022')) {
         test('a holder and a waiter are notified of a forced release', async () => {
           const lock = await first.locks.acquire('key');
-          const own = await second.locks.acquire('other');
+          // On Redlock, the waiter's attempts briefly hold any server that this lock lacks. It would be forced as a holder.
+          const own = await waitFor(async () => {
+            const held = await second.locks.acquire('other');
+            if (!isRedlock) return held;
+            const found = await Promise.all(servers.map(async (redis) => redis.exists('lock:{other}')));
+            if (found.every(Boolean)) return held;
+            await held.release();
+            return undefined;
+          });
           const waiting = first.locks.acquire('other').catch((error: unknown) => error);
           await queued('other');
           await second.locks.forceRelease('key', { by: 'the operator' });
