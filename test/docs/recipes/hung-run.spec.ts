@@ -24,15 +24,15 @@ function sentences(): string[] {
   return steps.flatMap((step) => step.replaceAll(/\s+/g, ' ').split(/(?<=\.) /));
 }
 
-/** Runs the steps' commands in order. A sentence with "If" or "Otherwise" depends on a line of the last output. */
+/** Runs the steps' commands in order. One after "Otherwise" runs if no "If" found its word beside the run's tick. */
 async function followSteps(operator: Operator): Promise<void> {
   let output = '';
   let tick = '';
-  let hasLine = false;
+  let isTakenCareOf = false;
   for (const sentence of sentences()) {
-    const label = /^If [^"]*"(.+?)"/.exec(sentence)?.[1];
-    if (label) hasLine = output.includes(`\n${label} `);
-    if (label ? !hasLine : hasLine && sentence.startsWith('Otherwise')) continue;
+    const word = /^If [^"]*"(.+?)"/.exec(sentence)?.[1];
+    if (word) isTakenCareOf ||= new RegExp(`\\b${word} .*${tick}`).test(output);
+    if (isTakenCareOf && sentence.startsWith('Otherwise')) continue;
     if (sentence.startsWith('Stop that process')) await operator.stopProcess();
     for (const [, command = ''] of sentence.matchAll(/`((?:tasks|release) .+?)`/g)) {
       output = await operator.run(command.replace('<name>', 'export').replace('<time>', tick));
@@ -44,7 +44,13 @@ async function followSteps(operator: Operator): Promise<void> {
 describeWithRedis('The steps for stopping a hung run', () => {
   const fixture = LockFixture.use();
 
-  test.each<GuardOptions>([{}, { catchUp: '6h' }, { attempts: 3 }])('redo its tick once, with %j', async (options) => {
+  test.each<[GuardOptions, NodeJS.Signals]>([
+    [{}, 'SIGKILL'],
+    [{ catchUp: '6h' }, 'SIGKILL'],
+    [{ attempts: 3 }, 'SIGKILL'],
+    [{}, 'SIGTERM'],
+  ])('complete its tick once, with %j, after %s', async (options, signal) => {
+    const finishesItself = signal === 'SIGTERM';
     const hungNode = fixture.process(new URL('hung-run.mjs', import.meta.url), { cronTime, options });
     const hung = (await hungNode.waitForEvent('hung'))['tick'];
 
@@ -62,7 +68,8 @@ describeWithRedis('The steps for stopping a hung run', () => {
       async run(command) {
         const args = [...command.split(' '), '--url', fixture.url, '--prefix', fixture.prefix];
         const result = await cli(command === 'tasks export' ? args : [...args, '--yes']);
-        expect({ command, ...result }).toMatchObject({ code: 0 });
+        const findsNoLock = finishesItself && command.startsWith('release');
+        expect({ command, ...result }).toMatchObject({ code: findsNoLock ? 1 : 0 });
         // A person is slower than the schedule.
         if (command.startsWith('tasks resume')) {
           const resumedAt = Date.now();
@@ -71,12 +78,12 @@ describeWithRedis('The steps for stopping a hung run', () => {
         return result.stdout;
       },
       async stopProcess() {
-        hungNode.kill('SIGKILL');
+        hungNode.kill(signal);
         return hungNode.exit();
       },
     });
 
     expect((await locks.listTasks())[0]?.pause).toBeUndefined();
-    expect(done.filter((tick) => tick === hung)).toEqual([hung]);
+    expect(done.filter((tick) => tick === hung)).toEqual(finishesItself ? [] : [hung]);
   });
 });
