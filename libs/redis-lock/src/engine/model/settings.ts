@@ -21,8 +21,8 @@ export interface LockSettings {
   readonly share: Share | undefined;
   /**
    * Whether a scheduled task, an idempotent call or an election manages the lock. Such a lock is never released in the
-   * background, logs no slow wait, and is left out of most checks of transactions. A misuse doesn't fail its own call,
-   * and no error advises taking it together with other keys.
+   * background, logs no slow wait, and is left out of most checks of transactions. A misuse by its work isn't rethrown
+   * when it ends, and no error advises taking it together with other keys.
    */
   readonly isManaged?: boolean;
   /** Whether the caller continues without the lock if it's busy, so that this isn't an error. */

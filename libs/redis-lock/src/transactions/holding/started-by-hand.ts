@@ -22,7 +22,7 @@ export function onKept(scope: LockScope, { hasCallback, entered }: Transaction):
   else kept.set(scope.hold, { isMarked: entered.has(scope) });
 }
 
-/** Logs a notice if the caller has found a kept scope only through a mark that may have leaked from other work. */
+/** Warns if the caller has found a retained scope only through a mark that may have leaked from other work. */
 export function warnIfScopeGuessed(scope: LockScope): void {
   if (!scope.isRetained) return;
   const { open, openMarks } = callerTransactions();
