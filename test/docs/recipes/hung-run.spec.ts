@@ -67,7 +67,11 @@ describeWithRedis('The steps for stopping a hung run', () => {
     await followSteps({
       async run(command) {
         const args = [...command.split(' '), '--url', fixture.url, '--prefix', fixture.prefix];
-        const result = await cli(command === 'tasks export' ? args : [...args, '--yes']);
+        // Even a paused task takes its lock for a moment at each tick, and then refuses a run by hand.
+        const result = await waitFor(async () => {
+          const tried = await cli(command === 'tasks export' ? args : [...args, '--yes']);
+          return !tried.stdout.startsWith('Nothing was started') && tried;
+        });
         const findsNoLock = finishesItself && command.startsWith('release');
         expect({ command, ...result }).toMatchObject({ code: findsNoLock ? 1 : 0 });
         // A person is slower than the schedule.
