@@ -24,7 +24,7 @@ function sentences(): string[] {
   return steps.flatMap((step) => step.replaceAll(/\s+/g, ' ').split(/(?<=\.) /));
 }
 
-/** Runs the steps' commands in order. One after "Otherwise" runs if no "If" found its word beside the run's tick. */
+/** Runs the steps' commands in order. Skips "Otherwise" if the output has an "If"'s quoted word beside the run's tick. */
 async function followSteps(operator: Operator): Promise<void> {
   let output = '';
   let tick = '';
