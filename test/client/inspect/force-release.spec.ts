@@ -218,3 +218,40 @@ describe('forceRelease (timing)', () => {
     await fixture.expectNothingLeft();
   });
 });
+
+describe('forceRelease on Redlock, if the holder lacks a server', () => {
+  const fixture = VirtualFixture.use('redlock');
+
+  /** A holder and a waiter, after the first server has lost the lock. */
+  async function contend() {
+    const admin = fixture.client();
+    const lock = await fixture.client().acquire('order', { ttl: '5m' });
+    const waiting = fixture
+      .client()
+      .run('order', () => 'ran', { wait: '1m' })
+      .catch((error: unknown) => error);
+    await fixture.sleep(2_000);
+    const [holder = ''] = Object.keys(await fixture.redis.hgetall(fixture.redisKey('order')))[0]?.split('/') ?? [];
+    const [waiter = ''] = await queueOf(fixture, 'order');
+    await fixture.redis.del(fixture.redisKey('order'));
+    return { admin, lock, waiting, holder, waiter };
+  }
+
+  test('removes a waiter whose attempt has taken that server', async () => {
+    const { admin, lock, waiting, waiter } = await contend();
+    await fixture.redis.hset(fixture.redisKey('order'), `${waiter}/${lock.fencingToken + 100}`, '1');
+    await fixture.redis.pexpire(fixture.redisKey('order'), 30_000);
+    expect(await admin.forceRelease('order', { member: waiter })).toEqual({ released: [], removed: [waiter] });
+    expect(await waiting).toMatchObject({ code: 'LOCK_BUSY' });
+    expect(await lock.release()).toBe('released');
+  });
+
+  test('releases the holder although that server has it queued', async () => {
+    const { admin, lock, waiting, holder } = await contend();
+    await fixture.redis.zadd(`${fixture.redisKey('order')}:queue`, Date.now() * 1_000, holder);
+    const forced = await admin.forceRelease('order', { member: holder });
+    expect(forced).toMatchObject({ released: [{ member: holder }], removed: [] });
+    await aborted(lock);
+    expect([await waiting, lock.lost?.reason]).toEqual(['ran', 'forced']);
+  });
+});
