@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { Controller, Post } from '@nestjs/common';
-import { Idempotent, IdempotentHandler, lockKey } from 'nestjs-redis-lock';
+import { Controller, GoneException, Post, type Type } from '@nestjs/common';
+import { Idempotent, IdempotentHandler, lockKey, LockService } from 'nestjs-redis-lock';
 import { attachLocks } from 'nestjs-redis-lock/testing';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
@@ -68,6 +68,16 @@ class Payments {
   @Post()
   @IdempotentHandler(({ headers }: { headers: Record<string, string> }) => `pay:${headers['user']}`)
   async pay(): Promise<void> {}
+}
+
+function checkoutWith(scope: string): Type {
+  @Controller()
+  class Checkout {
+    @Post()
+    @IdempotentHandler(scope)
+    async pay(): Promise<void> {}
+  }
+  return Checkout;
 }
 
 describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
@@ -160,9 +170,33 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect(warnings()).toEqual([expect.stringMatching(/^\[IDEMPOTENT_VALUE_MISSING].*Payments.pay: .*lockKey/)]);
   });
 
+  test.each([
+    ['pay:<user.id?>', 1],
+    ['pay:<user.tenant?>:<user.id?>', 1],
+    ['pay:<user.id?>:<headers.session?>', 0],
+    ['pay:<headers.session>:<query.region?>', 0],
+    ['pay', 0],
+  ])('serves a guest under the scope %s, with %d warnings', async (scope, count) => {
+    const lock = { warnings: { IDEMPOTENT_VALUE_MISSING: 'throw' } } as const;
+    const { url } = await fixture.server({ controllers: [checkoutWith(scope)], lock });
+    for (const key of ['a', 'b']) {
+      const response = await fetch(url, { method: 'POST', headers: { 'idempotency-key': key, session: 's' } });
+      expect(response.status).toBe(201);
+    }
+    const warning = expect.stringMatching(/^\[IDEMPOTENT_VALUE_MISSING].*Checkout.pay: .* no value for its scope/);
+    expect(warnings()).toEqual(Array.from({ length: count }, () => warning));
+  });
+
   test('warns about the parameter\'s default, if it has one, instead of suggesting "when"', async () => {
     expect(await (await fixture.module({ providers: [Reports] })).get(Reports).write()).toBe('eu');
     expect(warnings()).toEqual([expect.stringContaining('[DEFAULT_NOT_IN_KEY]')]);
+  });
+
+  test('reaches a stubbed service although the scope has no value', async () => {
+    const useValue = { idempotent: async () => Promise.reject(new GoneException()) };
+    const controllers = [checkoutWith('pay:<user.id?>')];
+    const { url } = await fixture.server({ controllers, providers: [{ provide: LockService, useValue }] });
+    expect((await fetch(url, { method: 'POST', headers: { 'idempotency-key': 'a' } })).status).toBe(410);
   });
 
   test('works with a stubbed service', async () => {
