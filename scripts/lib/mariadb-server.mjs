@@ -71,6 +71,7 @@ export class MariadbServer extends ServerProcess {
         '--innodb-buffer-pool-size=64M',
         '--loose-innodb-log-file-size=8M',
         '--loose-mysqlx=0', // MySQL's second port
+        ...(process.env.TEST_SNAPSHOT_ISOLATION ? ['--innodb-snapshot-isolation=ON'] : []),
         ...this.#args,
       ],
       ready: /d: ready for connections/,

@@ -39,12 +39,4 @@ export const syncStock: typeof declared.syncStock = async () => undefined;
 export const checkForFraud: typeof declared.checkForFraud = async () => undefined;
 export const restock: typeof declared.restock = async () => 41;
 
-/** Wraps the method like the real decorator, which hides its parameter names. */
-export const Transactional: typeof declared.Transactional = () => (_target, _name, descriptor: PropertyDescriptor) => {
-  const method = descriptor.value as (...args: unknown[]) => unknown;
-  descriptor.value = async function transactional(this: unknown, ...args: unknown[]) {
-    return method.apply(this, args);
-  };
-};
-
 export const Transaction: typeof declared.Transaction = () => () => undefined;
