@@ -49,7 +49,7 @@ async function buildCopy(folder: string): Promise<void> {
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ type: 'module' }));
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ extends: join(REPO, 'tsconfig.base.json') }));
   writeFileSync(join(folder, 'src/main.ts'), MAIN);
-  await shell('"$REPO"/node_modules/.bin/tsc --declaration >&2', folder);
+  await shell('node "$REPO"/node_modules/typescript/bin/tsc --declaration >&2', folder);
 }
 
 describeWithServers("A new app with the modules that the example's page says to copy", () => {
