@@ -1,3 +1,5 @@
+import { FORMATS } from './key-template.js';
+
 /**
  * Returns the text that belongs between `<` and `>` for a path such as `['dto', 'id']`, or undefined if no argument has
  * it.
@@ -21,7 +23,7 @@ const SYNTAXES = {
   next: [String.raw`(%[sd](?!\w)|\{\})`],
   /** These may be a hash tag or plain text, so they count only if they name an argument or an ID. */
   possible: [
-    String.raw`\{${INNER}\??(?::(?:int|uuid|lower|[sd]))?\}`,
+    String.raw`\{${INNER}\??(?::(?:${Object.keys(FORMATS).join('|')}|[sd]))?\}`,
     String.raw`\[(?!\d)${INNER}\]`,
     String.raw`%(?!\d)${INNER}%`,
     String.raw`(?:[#@]|(?<=^|[/:]):)(?!\d)(${PATH})`,

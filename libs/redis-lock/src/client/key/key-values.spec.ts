@@ -1,5 +1,7 @@
-import { expect, test } from '@jest/globals';
-import { KeyTemplate } from './key-template.js';
+import { runInThisContext } from 'node:vm';
+import { describe, expect, test } from '@jest/globals';
+import { toTemplateSyntax } from './foreign-placeholders.js';
+import { FORMATS, KeyTemplate } from './key-template.js';
 import { LockKey, lockKey } from './lock-key.js';
 
 const UUID = '3f2b8c1e-9d4a-4b7e-a1c0-5e6f7a8b9c0d';
@@ -15,6 +17,20 @@ test.each([
   ['K:<email:lower>', 'Änn:B@Example.com', 'K:änn%3Ab@example.com'],
 ])('%s with %p is %p', (template, value, key) => {
   expect(fill(template, value)).toBe(key);
+});
+
+describe.each(Object.entries(FORMATS))('The format :%s', (name, { accepts, toCode }) => {
+  test.each([-7, '7', UUID.toUpperCase(), ' Änn '].filter(accepts))(
+    'gives %p the same key in a key function',
+    (value) => {
+      const computed = runInThisContext(toCode(JSON.stringify(value)));
+      expect(lockKey`k:${computed}`.text).toBe(fill(`k:<id:${name}>`, value));
+    },
+  );
+
+  test('is recognized in a placeholder that has braces by mistake', () => {
+    expect(toTemplateSyntax(`k:{code:${name}}`, () => 'code')).toMatch(/^k:<code/);
+  });
 });
 
 test.each([UUID.replaceAll('-', ''), `${UUID}\n`, `{${UUID}}`, 7])(':uuid rejects %p', (value) => {
