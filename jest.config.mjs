@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { SERVER_VERSIONS } from './scripts/lib/server-versions.mjs';
+import { SWC_OPTIONS } from './scripts/lib/swc-options.mjs';
 import { specsOn } from './scripts/test/long-specs.mjs';
 
 const here = (/** @type {string} */ path) => fileURLToPath(new URL(path, import.meta.url));
@@ -30,22 +31,8 @@ const common = {
     // Fastify's packages require these as ES modules, which Jest can't do before Node 24.9. Express has older versions.
     '^(path-to-regexp|content-disposition|cookie)$': `${here('node_modules')}/$1`,
   },
-  transform: {
-    '^.+\\.ts$': [
-      '@swc/jest',
-      {
-        swcrc: false,
-        // Inline maps would more than double the text that each spec has to read and parse.
-        sourceMaps: true,
-        jsc: {
-          target: 'es2023',
-          parser: { syntax: 'typescript', decorators: true },
-          transform: { legacyDecorator: true, decoratorMetadata: true },
-          keepClassNames: true,
-        },
-      },
-    ],
-  },
+  // Inline maps would more than double the text that each spec has to read and parse.
+  transform: { '^.+\\.ts$': ['@swc/jest', { ...SWC_OPTIONS, sourceMaps: true }] },
 };
 
 /** @type {import('jest').Config} */

@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 // Prepares a fresh clone: installs the npm packages, Redis and MariaDB. --test-servers adds the programs that only some
-// tests need, --build also builds, and --no-servers skips Redis and MariaDB. Completed steps are skipped, so the script
-// can run before every `npm run demo`, `npm test` and `npm start`. Don't import npm packages here: they may not be
-// installed yet.
+// tests need, --build also builds, --first-build does so only if there is no build yet, and --no-servers skips Redis and
+// MariaDB. Completed steps are skipped, so the script can run before every `npm run demo`, `npm test` and `npm start`.
+// Don't import npm packages here: they may not be installed yet.
 import { refuseWindows } from '../lib/refuse-windows.mjs';
-import { setUpBuild } from './build.mjs';
+import { hasBuild, setUpBuild } from './build.mjs';
 import { oneAtATime } from './one-at-a-time.mjs';
 import { setUpPackages } from './packages.mjs';
 import { setUpServerVersions } from './server-versions.mjs';
@@ -13,6 +13,7 @@ import { setUpServers, setUpTestServers } from './servers.mjs';
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 const supported = (major === 20 && minor >= 19) || (major === 22 && minor >= 12) || major > 22;
 const needsServers = !process.argv.includes('--no-servers');
+const needsBuild = process.argv.includes('--build') || (process.argv.includes('--first-build') && !hasBuild());
 
 try {
   if (needsServers) refuseWindows();
@@ -21,7 +22,7 @@ try {
     await together(setUpPackages(), ...(needsServers ? [setUpServers()] : []));
     await together(
       ...(process.argv.includes('--test-servers') ? [setUpTestServers(), setUpServerVersions()] : []),
-      ...(process.argv.includes('--build') ? [setUpBuild()] : []),
+      ...(needsBuild ? [setUpBuild()] : []),
     );
   });
 } catch (error) {

@@ -1,0 +1,14 @@
+/**
+ * How the tests and `npm run start:dev` compile TypeScript.
+ *
+ * @satisfies {import('@swc/core').Options}
+ */
+export const SWC_OPTIONS = {
+  swcrc: false,
+  jsc: {
+    target: 'es2023',
+    parser: { syntax: 'typescript', decorators: true },
+    transform: { legacyDecorator: true, decoratorMetadata: true },
+    keepClassNames: true,
+  },
+};
