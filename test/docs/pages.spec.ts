@@ -11,7 +11,14 @@ import { describeWithRedisServer, newRedis } from '../support/redis.js';
 
 const root = join(import.meta.dirname, '../..');
 const broken = 'test/docs/broken.md';
-const guides = ['CHANGELOG.md', 'CONTRIBUTING.md', 'RELEASING.md', 'SECURITY.md'];
+const guides = [
+  'CHANGELOG.md',
+  'CONTRIBUTING.md',
+  'RELEASING.md',
+  'SECURITY.md',
+  'scripts/README.md',
+  'test/README.md',
+];
 const tools = ['chaos', 'matrix', 'siege', 'simulate'].map((name) => `scripts/${name}/README.md`);
 const exampleApp = ['apps/flash-sale/UPGRADING.md', 'apps/flash-sale/UPGRADING.zh.md'];
 const pages = [...documentation, ...guides, ...tools, ...exampleApp];
