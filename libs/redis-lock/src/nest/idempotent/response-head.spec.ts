@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { headersIn } from './response-writes.js';
+import { headersIn } from './response-head.js';
 
 const LINKS = ['<a>', '<b>'];
 
