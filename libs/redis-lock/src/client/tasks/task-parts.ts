@@ -5,6 +5,7 @@ import type { TaskLocks } from './task-locks.js';
 import type { TaskPolicy } from './rules/model.js';
 import type { TaskReporter } from './task-reporter.js';
 import type { JobTracker } from './job-tracker.js';
+import type { ScheduleConflict } from './schedule-conflict.js';
 import type { ScheduleDeclaration } from './schedule-declaration.js';
 
 /** What the runs and the checks of one task share on one client. */
@@ -15,6 +16,7 @@ export interface TaskParts {
   readonly policy: TaskPolicy;
   readonly job: JobTracker;
   readonly declaration: ScheduleDeclaration;
+  readonly conflict: ScheduleConflict;
   readonly taskLocks: TaskLocks;
   readonly recorder: TaskRecorder;
   readonly reporter: TaskReporter;
