@@ -1,12 +1,19 @@
 /** The first non-empty `{…}` of a key: the part that Redis Cluster hashes. */
 const HASH_TAG = /\{([^{}]+)\}/;
 
+/** Matches `{tag}<key>}`, and captures the key. */
+const WITH_OWN_TAG = /^\{[^}]*\}(.+)\}$/s;
+
 const SPECIAL = /[\\{}]/;
 
 /**
  * The name of a lock in Redis: `<prefix>:{<key>}`. A key with a `{tag}` of its own is hashed by that:
  * `<prefix>:{tag}<key>}`. Every other brace is escaped with a backslash, so that all names of one lock share a slot,
  * whatever the key is, and no two keys or prefixes share a name.
+ *
+ * - `order:7` becomes `lock:{order:7}`.
+ * - `{shop}:7` becomes `lock:{shop}\(shop\):7}`. The last brace has no partner. It marks the end of the key, so that
+ *   the lock of `{shop}:7:queue` isn't the queue of `{shop}:7`.
  */
 export function physicalKey(prefix: string, key: string): string {
   if (!SPECIAL.test(key)) return `${prefix}:{${key}}`;
@@ -16,11 +23,8 @@ export function physicalKey(prefix: string, key: string): string {
 
 /** Extracts the user's key from the name of its lock. */
 export function keyOf(prefix: string, name: string): string {
-  const [, , key = ''] = /^\{([^}]*)\}(.+)\}$/s.exec(name.slice(prefix.length + 1)) ?? [
-    '',
-    '',
-    name.slice(prefix.length + 2, -1),
-  ];
+  const inBraces = name.slice(prefix.length + 1);
+  const key = WITH_OWN_TAG.exec(inBraces)?.[1] ?? inBraces.slice(1, -1);
   return key.replace(/\\(.)/gs, (_, char: string) => ({ '(': '{', ')': '}' })[char] ?? char);
 }
 

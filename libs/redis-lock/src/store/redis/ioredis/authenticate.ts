@@ -5,7 +5,8 @@ import { renewalDelayMs, type Login, type Secret } from './login.js';
 
 /**
  * Makes a client that hasn't connected yet fetch a secret each time it connects. ioredis has no option for that, so
- * this patches its connector to wait for the secret before it opens the socket.
+ * this patches two methods of its connector: `connect` waits for the secret before it opens the socket, and
+ * `disconnect` cancels that wait.
  */
 export function authenticate(redis: Redis, getSecret: () => Promise<Secret | undefined>): void {
   const { connector } = redis as unknown as { connector?: AbstractConnector };
@@ -13,36 +14,41 @@ export function authenticate(redis: Redis, getSecret: () => Promise<Secret | und
   if (!connector) return;
   const connect = connector.connect.bind(connector);
   const disconnect = connector.disconnect.bind(connector);
-  let abort: (() => void) | undefined;
-  let hasOpened = false;
+  let cancelConnect: (() => void) | undefined;
+  /** Whether an earlier connect may have left the connector listening to Sentinels. */
+  let needsDisconnect = false;
+
+  const openSocket = (secret: Secret | undefined, emit: Parameters<typeof connect>[0]): ReturnType<typeof connect> => {
+    if (secret && redis.condition) redis.condition.auth = toAuthArgs(redis, secret);
+    needsDisconnect = true;
+    return connect(emit);
+  };
+  /** Only once, because each call adds a listener to the old socket. */
+  const disconnectOnce = (): void => {
+    if (!needsDisconnect) return;
+    needsDisconnect = false;
+    disconnect();
+  };
+
   connector.disconnect = () => {
-    abort?.();
+    cancelConnect?.();
     disconnect();
   };
   connector.connect = async (emit) =>
     new Promise((resolve, reject) => {
-      let isAborted = false;
-      abort = () => {
-        isAborted = true;
+      let isCancelled = false;
+      cancelConnect = () => {
+        isCancelled = true;
         reject(new Error('Connection is closed.'));
       };
-      const open = (secret: Secret | undefined): void => {
-        if (isAborted) return;
-        if (secret && redis.condition) redis.condition.auth = toAuthArgs(redis, secret);
-        hasOpened = true;
-        resolve(connect(emit));
+      const onSecret = (secret: Secret | undefined): void => {
+        if (!isCancelled) resolve(openSocket(secret, emit));
       };
-      getSecret()
-        .then(open)
-        .catch((error: Error) => {
-          // The connector may still listen to Sentinels. Disconnect only once: each call adds a listener to the old
-          // socket.
-          if (!isAborted && hasOpened) {
-            hasOpened = false;
-            disconnect();
-          }
-          reject(error);
-        });
+      const onFailure = (error: Error): void => {
+        if (!isCancelled) disconnectOnce();
+        reject(error);
+      };
+      getSecret().then(onSecret).catch(onFailure);
     });
 }
 

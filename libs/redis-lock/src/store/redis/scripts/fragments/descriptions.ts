@@ -14,9 +14,13 @@ end
 `;
 
 /**
- * `holders()`: returns the holders of a plain lock, its remaining cooldown in ms, and whether it was handed off. Each
- * holder is its member, its token, its remaining lease in ms, and 1 unless it's an unconfirmed grant. The function
- * changes nothing, and fails if the hash isn't a lock.
+ * `holders()`: describes a plain lock. It changes nothing, and fails if the hash isn't a lock. It returns:
+ * 1. `found`: the holders, each as a `RawHolder`: `{member, token, remainingMs, isConfirmed}`
+ * 2. `rest`: the remaining cooldown in ms, or 0
+ * 3. `isHandedOff`: 1 or 0
+ *
+ * `voidAt` is when an unconfirmed grant expires, and is false for any other lock. `lasts` is the remaining ms of the
+ * whole lock, and `left` those of one holder. The two differ only in a joined lock, where each holder has its own expiry.
  */
 export const HOLDERS = lua`${CLOCK}${SPLIT}
 local function holders()
@@ -48,8 +52,9 @@ end
 `;
 
 /**
- * `sharers()`: like `holders()`, for a lock with shares. Each holder also has its number of permits, and its name in
- * the sorted set.
+ * `sharers()`: like `holders()`, for a lock with shares, which is never handed off. Each holder is
+ * `{member, token, remainingMs, isConfirmed, permits, name in the sorted set}`. `names` alternates between such a name
+ * and its score, which is its expiry.
  */
 export const SHARERS = lua`${CLOCK}${SHARE_NAMES}
 local function sharers()
