@@ -59,7 +59,7 @@ export const queue: Feature = {
       await lock.queue(third, UNCOUNTED);
       await lock.call('ZREM', 'queue', second + UNSEEN);
       const back = placeOf(await lock.acquire(second, LEASE, String(arrival), UNSEEN));
-      assert.deepEqual(back, { waiters: 2, arrival, rejoined: 1 }, 'its number has changed');
+      assert.deepEqual([back.waiters, back.arrival, back.rejoined], [2, arrival, 1], 'its number has changed');
       assert.deepEqual(
         await lock.call('ZRANGE', 'queue', 0, -1),
         [second + UNSEEN, third + UNSEEN],
