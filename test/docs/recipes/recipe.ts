@@ -26,7 +26,11 @@ export async function importRecipe<Exports>(
   const original = blockOf(page, text);
   const code = replace ? original.replace(...replace) : original;
   if (replace && code === original) throw new Error(`The block in ${page} has no ${String(replace[0])}`);
+  return importCode(code, given);
+}
 
+/** Runs TypeScript that uses the given names without defining them, and returns its exports. */
+export async function importCode<Exports>(code: string, given: Record<string, unknown>): Promise<Exports> {
   await using folder = await temporaryFolder();
   const shared = (await import(await folder.write('given.js', 'export default {};'))) as { default: object };
   Object.assign(shared.default, given);
