@@ -44,7 +44,7 @@ let recipes: Recipes;
 
 beforeAll(async () => {
   await using folder = await temporaryFolder();
-  const blocks = codeBlocks(PAGE, readPage(PAGE)).filter(({ language }) => language === 'ts');
+  const blocks = codeBlocks(PAGE, readPage(PAGE)).filter(({ language, prelude }) => language === 'ts' && !prelude);
   recipes = await import(await folder.write('recipes.js', blocks.map(({ code }) => compile(code)).join('\n')));
 });
 
