@@ -31,6 +31,10 @@ export function InjectLockService(name?: string): ReturnType<typeof Inject> {
   return Inject(getLockServiceToken(name));
 }
 
+/** Follows a request to import the module. Each copy of the library has its own `LockService` class, and so its own token. */
+export const SECOND_COPY_HINT =
+  'If it is imported, a package may have a second copy of nestjs-redis-lock: make that a peer dependency';
+
 /** Formats the `forRoot` call of an instance, for messages. */
 export function formatForRoot(name: string | undefined): string {
   return name === undefined ? 'RedisLockModule.forRoot' : `RedisLockModule.forRoot({ name: '${name}' })`;
@@ -51,6 +55,10 @@ export function findLockService(modules: ModuleRef, name: string | undefined, ow
   try {
     return modules.get<LockService>(token, { strict: false });
   } catch (cause) {
-    throw new LockArgumentError(`${owner}: lock instance not found; import ${formatForRoot(name)}.`, key, { cause });
+    throw new LockArgumentError(
+      `${owner}: lock instance not found; import ${formatForRoot(name)}. ${SECOND_COPY_HINT}.`,
+      key,
+      { cause },
+    );
   }
 }
