@@ -22,6 +22,8 @@ export class LedgerEntry implements declared.LedgerEntry {
   amount = 10;
 }
 
+export class DatabaseModule {}
+
 const module = await Test.createTestingModule({
   imports: [RedisLockModule.forRoot({ connection: process.env.REDIS_URL ?? '' })],
 }).compile();

@@ -19,6 +19,8 @@ export declare class LedgerEntry {
   amount: number;
 }
 
+export declare class DatabaseModule {}
+
 export declare const locks: import('nestjs-redis-lock').LockService;
 export declare const dataSource: import('typeorm').DataSource;
 export declare const id: number;
