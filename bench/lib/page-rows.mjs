@@ -94,5 +94,7 @@ export const PAGE_ROWS = [
   ['Locks/s: one key, 4 processes, held 1 ms', '每秒加锁：同一个键，4 个进程，持有 1 ms', 'processes', RATE],
   ['Locks/s: the same at a 1 ms round trip', '每秒加锁：同上，往返 1 ms', 'distant-processes', RATE],
   ['p99 wait, ms: one key, 4 processes', 'p99 等待，ms：同一个键，4 个进程', 'processes', 'p99'],
+  ['Locks/s: 4 workers, 1 ms round trip', '每秒加锁：4 个 worker，往返 1 ms', 'distant-workers', RATE],
+  ['Longest wait, ms: the same workers', '最长等待，ms：同上', 'distant-workers', 'max'],
   ['Hand-over to another client, median, ms', '转交给另一个客户端，中位数，ms', 'wake', 'p50'],
 ];

@@ -78,7 +78,7 @@ function filled(table, results) {
       const figures = results.get(work).find(({ competitor }) => competitor === name)?.figures ?? {};
       if (figures[figure] === undefined) return '–';
       // A wait that lasted for the whole test would have gone on.
-      const isLowerBound = figure === 'p99' && figures.p99 >= 0.95 * figures.testMs;
+      const isLowerBound = ['p99', 'max'].includes(figure) && figures[figure] >= 0.95 * figures.testMs;
       return `${isLowerBound ? '≥ ' : ''}${rounded(figures[figure])}`;
     });
     return `| ${label} | ${cells.join(' | ')} |`;

@@ -31,6 +31,7 @@ export const SHORT_RUN = {
   'sustained-200': CONTENDED,
   processes: CONTENDED,
   'distant-processes': [OWN, 'redis-semaphore'],
+  'distant-workers': [OWN, 'redis-semaphore'],
   wake: [...CONTENDED, 'simple-redis-mutex'],
   nodes: ON_NODES,
   replicated: [OWN, `${OWN}, replicas`],

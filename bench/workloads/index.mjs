@@ -38,7 +38,7 @@ import { decorated } from './decorated.mjs';
 import { memory } from './memory.mjs';
 import { ownKeys, ownKeys8, ownKeysCluster, ownKeysNodes, ownKeysSemaphore, single } from './own-keys.mjs';
 import { nodes } from './nodes.mjs';
-import { distantProcesses, processes, readWrite, semaphore } from './processes.mjs';
+import { distantProcesses, distantWorkers, processes, readWrite, semaphore } from './processes.mjs';
 import { sustained1000, sustained200 } from './sustained.mjs';
 import { wake } from './wake.mjs';
 import { distant } from './distant.mjs';
@@ -65,6 +65,7 @@ export const workloads = [
   ...fairWorkloads,
   processes,
   distantProcesses,
+  distantWorkers,
   semaphore,
   readWrite,
   nodes,

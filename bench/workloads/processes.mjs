@@ -10,7 +10,7 @@ import { usualColumns } from '../lib/table.mjs';
 import { waiting } from './takes.mjs';
 
 const count = 4;
-const callersEach = 25;
+const usualCallers = 25;
 
 /**
  * @typedef {object} Report what a process sends back
@@ -25,15 +25,16 @@ const callersEach = 25;
 /**
  * Processes whose callers want one key again and again.
  *
- * @param {Pick<import('./index.mjs').Workload, 'name' | 'title' | 'takes' | 'columns'>} about
+ * @param {Pick<import('./index.mjs').Workload, 'name' | 'title' | 'takes' | 'columns' | 'retryMs'>} about
  * @param {number} [limit] how many permits the lock has
  * @param {(url: string) => Promise<string>} [reach] gives the URL under which the processes reach Redis
+ * @param {number} [callersEach] how many callers each process has
  * @returns {import('./index.mjs').Workload}
  */
-function contended(about, limit = 1, reach = async (url) => url) {
+function contended(about, limit = 1, reach = async (url) => url, callersEach = usualCallers) {
   return {
-    ...about,
     retryMs: 20,
+    ...about,
     run: ({ url, withWorkers, counters, seconds, quick }) =>
       withWorkers(count, async (workers) => {
         await workers.all('started');
@@ -82,7 +83,7 @@ function contended(about, limit = 1, reach = async (url) => url) {
   };
 }
 
-const where = `${count} processes × ${callersEach} callers`;
+const where = `${count} processes × ${usualCallers} callers`;
 
 export const processes = contended({
   name: 'processes',
@@ -98,6 +99,18 @@ export const distantProcesses = contended(
   },
   1,
   startSlowLink,
+);
+
+export const distantWorkers = contended(
+  {
+    name: 'distant-workers',
+    retryMs: 1,
+    title: `${count} processes × 1 caller on one key, held for 1 ms, ${DELAY_MS} ms added to each round trip`,
+    takes: waiting,
+  },
+  1,
+  startSlowLink,
+  1,
 );
 
 export const semaphore = contended(
