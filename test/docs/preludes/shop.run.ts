@@ -40,7 +40,5 @@ export const cancelOrder: typeof declared.cancelOrder = async () => undefined;
 export const syncStock: typeof declared.syncStock = async () => undefined;
 export const checkForFraud: typeof declared.checkForFraud = async () => undefined;
 export const restock: typeof declared.restock = async () => 41;
-export const addToBalance: typeof declared.addToBalance = async () => undefined;
-export const OldLock: typeof declared.OldLock = () => () => undefined;
 
 export const Transaction: typeof declared.Transaction = () => () => undefined;
