@@ -230,7 +230,7 @@ describe('forceRelease on Redlock, if the holder lacks a server', () => {
       .client()
       .run('order', () => 'ran', { wait: '1m' })
       .catch((error: unknown) => error);
-    await fixture.sleep(2_000);
+    await fixture.sleep(3_000); // until the holder listens
     const [holder = ''] = Object.keys(await fixture.redis.hgetall(fixture.redisKey('order')))[0]?.split('/') ?? [];
     const [waiter = ''] = await queueOf(fixture, 'order');
     await fixture.redis.del(fixture.redisKey('order'));
@@ -250,7 +250,7 @@ describe('forceRelease on Redlock, if the holder lacks a server', () => {
     const { admin, lock, waiting, holder } = await contend();
     await fixture.redis.zadd(`${fixture.redisKey('order')}:queue`, Date.now() * 1_000, holder);
     const forced = await admin.forceRelease('order', { member: holder });
-    expect(forced).toMatchObject({ released: [{ member: holder }], removed: [] });
+    expect(forced).toMatchObject({ released: [{ member: holder, told: true }], removed: [] });
     await aborted(lock);
     expect([await waiting, lock.lost?.reason]).toEqual(['ran', 'forced']);
   });
