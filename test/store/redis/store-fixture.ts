@@ -1,9 +1,15 @@
 import type { RedisConnectionSource } from 'nestjs-redis-lock';
+import type { AcquireReply, Share } from 'nestjs-redis-lock/store';
 import { Warnings } from '../../../libs/redis-lock/src/shared/warnings.js';
 import { RedisLockStore } from '../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 
 export const MINUTE = 60_000;
+
+interface MemberOptions {
+  share?: Share | undefined;
+  by?: RedisLockStore;
+}
 
 /** Stores on a private Redis, used without a client, which would renew and release its locks. */
 export class StoreFixture extends LockFixture {
@@ -41,6 +47,21 @@ export class StoreFixture extends LockFixture {
 
   async release(token: number, { member = 'm#1', key = 'k', minHoldMs = 0, by = this.store } = {}): Promise<string> {
     return (await by.release({ key, member, token, minHoldMs })).status;
+  }
+
+  /** Takes `k`, or queues as `<member>!`, which gets its grant without listening. */
+  async acquireOrQueue(member: string, { share, by = this.store }: MemberOptions = {}): Promise<AcquireReply> {
+    return by.acquire({ key: 'k', member, share, leaseMs: MINUTE, withinMs: 10_000, queue: { unseen: true } });
+  }
+
+  /** Gives up a member's hold on `k`, and its place in the queue. */
+  async leave(member: string, { share, by = this.store }: MemberOptions = {}): Promise<string> {
+    return (await by.release({ key: 'k', member, share, minHoldMs: 0 })).status;
+  }
+
+  /** The members that hold `k`, sorted by name. */
+  async holders(): Promise<string[]> {
+    return (await this.store.admin.describe('k')).holders.map(({ member }) => member).sort();
   }
 
   override async clear(): Promise<void> {
