@@ -66,6 +66,11 @@ describeWithRedis('The Redis store', () => {
       expect(asked).toMatchObject({ status: 'held', holder: 'minHold', token: 0, lastToken: token });
     });
 
+    test('a trace replaces the previous one', async () => {
+      for (const text of ['first', 'second']) await fixture.store.keepTrace({ key: 'k', text, keepMs: MINUTE });
+      expect(await fixture.store.readTrace('k')).toBe('second');
+    });
+
     test('nothing but the fence is left after the release', async () => {
       for (const key of ['k', '{tag}k', '}{', 'a b\n💰']) {
         const token = await fixture.acquire('m#1', { key });

@@ -5,6 +5,7 @@ import { acquireScript } from '../../../libs/redis-lock/src/store/redis/scripts/
 import { inspectScript } from '../../../libs/redis-lock/src/store/redis/scripts/inspect.js';
 import { releaseScript } from '../../../libs/redis-lock/src/store/redis/scripts/release.js';
 import { renewScript } from '../../../libs/redis-lock/src/store/redis/scripts/renew.js';
+import { queueOf } from '../../support/queue.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
@@ -121,8 +122,22 @@ describeWithRedisServer('The Redis store', () => {
         expect(await by.release({ key, share, member: 'a#1', minHoldMs: 0 })).toEqual({ status: 'released' });
         expect(await fixture.redis.zrange(`${fixture.redisKey(key)}:queue`, 0, -1)).toEqual(['b#1!']);
         expect(await fixture.redis.pttl(`${fixture.redisKey(key)}:queue`)).toBeGreaterThan(0);
+        expect((await fixture.store.admin.describe(key)).waiters).toMatchObject([{ member: 'b#1', share }]);
         expect(await fixture.redis.exists(fixture.redisKey(key))).toBe(0);
       }
+    });
+
+    test('a member that takes the lock because it cannot notify the first waiter leaves the queue', async () => {
+      const by = await openAs([...needed, 'info', 'script|load'], [`${fixture.prefix}:*`]);
+      for (const member of ['a#1', 'b#1']) await fixture.acquireOrQueue(member);
+      await fixture.leave('a#1', { by });
+      expect(await fixture.acquireOrQueue('c#1', { by })).toMatchObject({ status: 'acquired' });
+      expect(await queueOf(fixture, 'k')).toEqual(['b#1!']);
+
+      const successor = { member: 'c#2', leaseMs: MINUTE };
+      const released = await by.release({ key: 'k', member: 'c#1', minHoldMs: 0, successor });
+      expect(released.successor).toMatchObject({ status: 'acquired' });
+      expect(await queueOf(fixture, 'k')).toEqual(['b#1!']);
     });
 
     test('a script touches only the keys that it declares', async () => {

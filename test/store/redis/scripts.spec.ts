@@ -4,6 +4,7 @@ import { acquireScript } from '../../../libs/redis-lock/src/store/redis/scripts/
 import { inspectScript } from '../../../libs/redis-lock/src/store/redis/scripts/inspect.js';
 import { releaseScript } from '../../../libs/redis-lock/src/store/redis/scripts/release.js';
 import { renewScript } from '../../../libs/redis-lock/src/store/redis/scripts/renew.js';
+import { shareRenewScript } from '../../../libs/redis-lock/src/store/redis/scripts/shares/renew.js';
 import { startRedis } from '../../../scripts/lib/servers.mjs';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
@@ -39,6 +40,28 @@ describeWithRedisServer('The Redis store', () => {
       } finally {
         await fixture.redis.config('SET', 'maxmemory', '0');
       }
+    });
+
+    test.each([
+      ['a plain lock', renewScript, undefined],
+      ['a permit', shareRenewScript, { permits: 1, limit: 1 }],
+    ])('write an unchanged lease of %s only if replicas are to acknowledge it', async (_, { lua }, share) => {
+      const { token } = await fixture.acquireOrQueue('m#1', { share });
+      const args = [fixture.redisKey('k'), `m#1/${token}`, ...(share ? [share.permits] : []), 1_000];
+      const writes = async () => Number(/changes_since_last_save:(\d+)/.exec(await fixture.redis.info())?.[1]);
+      const before = await writes();
+      await fixture.redis.eval(lua, 1, ...args);
+      expect(await writes()).toBe(before);
+      await fixture.redis.eval(lua, 1, ...args, 'write');
+      expect(await writes()).toBeGreaterThan(before);
+    });
+
+    test('replace a trace although the memory is full', async () => {
+      await fixture.store.keepTrace({ key: 'k', text: 'first', keepMs: MINUTE });
+      await fixture.redis.config('SET', 'maxmemory', '1');
+      fixture.closeLater(async () => fixture.redis.config('SET', 'maxmemory', '0'));
+      await fixture.store.keepTrace({ key: 'k', text: 'second', keepMs: MINUTE });
+      expect(await fixture.store.readTrace('k')).toBe('second');
     });
 
     test('never use tostring, which would round large numbers', async () => {

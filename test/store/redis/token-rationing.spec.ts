@@ -47,6 +47,17 @@ describeWithRedis('Tokens while the counter is ahead of the clock', () => {
     expect([await acquire('k', 'n#01', { share }), await counter()]).toEqual([ahead + 1, ahead + 1]);
   });
 
+  test('different locks in a batch still share one token', async () => {
+    await fixture.store.inspect('other');
+    const ahead = await putAhead();
+    const [, ...tokens] = await Promise.all([
+      fixture.store.inspect('other'),
+      acquire('a', 'm#01'),
+      acquire('b', 'm#02'),
+    ]);
+    expect(tokens).toEqual([ahead + 1, ahead + 1]);
+  });
+
   test('a member from an earlier library version gets its reserved tokens, even in a batch that rations tokens', async () => {
     const { store } = fixture;
     const token = await acquire('k', 'm#01');

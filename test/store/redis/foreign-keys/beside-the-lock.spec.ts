@@ -46,6 +46,15 @@ describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
     },
   );
 
+  test("a string in place of a joined lock's queue doesn't keep a holder from leaving", async () => {
+    const { fencingToken: token } = await fixture.client().acquire('k', { ttl: '1m' });
+    await fixture.redis.set(`${fixture.redisKey('k')}:queue`, 'a text');
+    await withStore(fixture, async (store) => {
+      await store.join({ key: 'k', member: 'm#1', token, leaseMs: 60_000 });
+      expect(await store.release({ key: 'k', member: 'm#1', minHoldMs: 0 })).toEqual({ status: 'released' });
+    });
+  });
+
   test.each(FOREIGN_VALUES)("%s in place of a semaphore's members is reported to every caller", async (what, put) => {
     const key = `${fixture.redisKey('k')}:members`;
     await put(fixture.redis, key);
@@ -66,6 +75,12 @@ describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
         'a string that is not a fencing token',
       ]);
     }
+  });
+
+  test.each(NO_TOKENS)('%j as the fence is reported by the health check', async (text) => {
+    await fixture.redis.set(fixture.fence, text);
+    const { problems } = await withStore(fixture, async (store) => store.ping(10_000));
+    expect(problems).toMatchObject([{ reason: 'refusing' }]);
   });
 
   test("a fence that stops being a number doesn't prevent the holder's release, and is reported to the waiter", async () => {

@@ -22,9 +22,9 @@ describeWithRedisServer('Foreign data beside a semaphore in use', () => {
 
   test("the error doesn't leak a permit that had expired meanwhile", async () => {
     const permits = fixture.client().semaphore('k', { permits: 2 });
+    const held = await permits.acquire({ ttl: '1m' });
     const dead = { key: 'k', member: 'dead-1-a#1', leaseMs: 50, share: { permits: 1, limit: 2 }, withinMs: 10_000 };
     expect(await withStore(fixture, async (store) => store.acquire(dead))).toMatchObject({ status: 'acquired' });
-    const held = await permits.acquire({ ttl: '1m' });
     await waitFor(async () => (await permits.inspect()).holders.length === 1);
     const fence = `${fixture.prefix}:fence`;
     await fixture.redis.set(fence, 'a text');
@@ -33,6 +33,14 @@ describeWithRedisServer('Foreign data beside a semaphore in use', () => {
     const again = await fixture.client().semaphore('k', { permits: 2 }).acquire({ wait: 0 });
     for (const permit of [again, held]) expect(await permit.release()).toBe('released');
     await fixture.expectNothingLeft();
+  });
+
+  test('a foreign hash in place of the members survives the last release', async () => {
+    const held = await fixture.client().semaphore('k', { permits: 2 }).acquire({ ttl: '1m' });
+    const key = `${fixture.redisKey('k')}:members`;
+    await fixture.redis.multi().del(key).hset(key, 'name', 'Ada').exec();
+    await held.release();
+    expect(await fixture.redis.hgetall(key)).toEqual({ name: 'Ada' });
   });
 
   test('a foreign sorted set in place of the holders is left alone, although permits are counted', async () => {
