@@ -12,7 +12,7 @@ const retry = { tick: 1_000, attempt: 2, at: 9_000 };
 /** The ticks of the printed runs and commands, in their order. */
 function outline(outcomes: Parameters<typeof assessTask>[0]): string {
   const task = { name: 'report', ...outcomes, health: assessTask(outcomes) } as TaskStatus;
-  const text = taskText(task, { flags: {}, output: new Output({ color: false }) } as Parameters<typeof taskText>[1]);
+  const text = taskText(task, { flags: {}, output: new Output({ color: false }) });
   const lines = text.matchAll(/ (rerun|ok|failed|running)\b.*T00:00:0(\d)Z/g);
   return [...lines].map(([, what, second]) => `${what} ${second}`).join(', ');
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { UNSEEN } from '../../../store/layout.js';
+import type { RawHeld } from '../../../store/redis/scripts/replies.js';
 import { COUNTED, LEASE, SHORT_LEASE, UNCOUNTED, type Reply, type TestLock } from '../test-lock.js';
 import type { Feature } from '../feature.js';
 
@@ -9,10 +10,8 @@ const WRONG_HOLDER = 'somebody else got the released lock, or nobody: can a scri
 const [CONFIRM_MS, DRIFT] = [3_000, 50];
 
 /** Names the fields of the reply to a member that has queued. */
-function placeOf([_status, _holder, _remainingMs, waiters, arrival = '', rejoined]: Reply): Record<
-  'waiters' | 'arrival' | 'rejoined',
-  Reply[number] | undefined
-> {
+function placeOf(reply: Reply): { waiters: number; arrival: string; rejoined: number | undefined } {
+  const { 3: waiters, 4: arrival = '', 5: rejoined } = reply as RawHeld;
   return { waiters, arrival, rejoined };
 }
 
@@ -58,7 +57,7 @@ export const queue: Feature = {
       const { arrival } = placeOf(await lock.queue(second, UNCOUNTED));
       await lock.queue(third, UNCOUNTED);
       await lock.call('ZREM', 'queue', second + UNSEEN);
-      const back = placeOf(await lock.acquire(second, LEASE, String(arrival), UNSEEN));
+      const back = placeOf(await lock.acquire(second, LEASE, arrival, UNSEEN));
       assert.deepEqual([back.waiters, back.arrival, back.rejoined], [2, arrival, 1], 'its number has changed');
       assert.deepEqual(
         await lock.call('ZRANGE', 'queue', 0, -1),
