@@ -180,9 +180,12 @@ describeWithRedis('During the shutdown', () => {
     );
   });
 
-  test('onModuleDestroy of the root module runs after running and queued work, but before later work', async () => {
+  test.each([
+    ['running work', []],
+    ['running and queued work', ['queued']],
+  ])('onModuleDestroy of the root module runs after %s, but before later work', async (_, queued) => {
     const steps: string[] = [];
-    const [running, later] = [deferred(), deferred()];
+    const [started, running, later] = [deferred(), deferred(), deferred()];
     const providers = hooks({
       onModuleDestroy: () => {
         steps.push('destroy');
@@ -194,17 +197,20 @@ describeWithRedis('During the shutdown', () => {
     const locks = locksOf(app);
     const step = async (key: string | string[], name: string, until?: Promise<void>) =>
       locks.run(key, async (held) => {
+        started.resolve();
         await until;
         await held.extend();
         steps.push(name);
       });
-    const work = [step('a', 'running', running.promise), step(['a', 'c'], 'queued')];
+    const work = [step('a', 'running', running.promise)];
+    await started.promise;
+    work.push(...queued.map(async (name) => step(['a', 'c'], name)));
     const closing = app.close();
     await shuttingDown(locks);
     work.push(step('b', 'later', later.promise));
     running.resolve();
     await Promise.all([...work, closing]);
-    expect(steps).toEqual(['running', 'queued', 'destroy', 'later', 'shutdown']);
+    expect(steps).toEqual(['running', ...queued, 'destroy', 'later', 'shutdown']);
   });
 
   test('a handle that a provider releases in onModuleDestroy does not delay the shutdown', async () => {
