@@ -44,26 +44,37 @@ const SCENARIOS: Record<string, Scenario> = {
   },
 };
 
-describe('Ten times as many callers cost about ten times as many list iterations', () => {
+/** Calls back whenever an element is read from a list, by whichever method. Returns a function that ends this. */
+function onListRead(onRead: () => void): () => void {
+  const add = Reflect.get(LinkedList.prototype, 'add');
+  const spy = jest.spyOn(LinkedList.prototype, 'add').mockImplementation(function (this: LinkedList<object>, value) {
+    return Object.defineProperty(add.call(this, value), 'value', {
+      get() {
+        onRead();
+        return value;
+      },
+      set(next: object) {
+        value = next;
+      },
+    });
+  });
+  return () => spy.mockRestore();
+}
+
+describe('Ten times as many callers cost about ten times as many reads of list elements', () => {
   beforeEach(() => void jest.useFakeTimers());
   afterEach(() => void jest.useRealTimers());
 
   async function stepsOf(scenario: Scenario, count: number): Promise<number> {
     let steps = 0;
-    const iterate = LinkedList.prototype[Symbol.iterator];
-    const spy = jest.spyOn(LinkedList.prototype, Symbol.iterator).mockImplementation(function (
-      this: LinkedList<object>,
-    ) {
-      steps += this.size;
-      return iterate.call(this);
-    });
+    const stopCounting = onListRead(() => steps++);
     const store = new MemoryLockStore();
     const clients: LockClient[] = [];
     await scenario(count, () => {
       const client = createLockClient({ store, logger: { warn: () => undefined } });
       clients.push(client);
       return client;
-    }).finally(() => spy.mockRestore());
+    }).finally(stopCounting);
     const closed = Promise.all(clients.map(async (client) => client.close()));
     await jest.advanceTimersByTimeAsync(60_000);
     await closed;
@@ -73,6 +84,7 @@ describe('Ten times as many callers cost about ten times as many list iterations
 
   test.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {
     const [few, many] = [await stepsOf(scenario, 100), await stepsOf(scenario, 1_000)];
-    expect(many).toBeLessThanOrEqual(20 * Math.max(few, 100));
+    expect(few).toBeGreaterThanOrEqual(100);
+    expect(many).toBeLessThanOrEqual(20 * few);
   });
 });
