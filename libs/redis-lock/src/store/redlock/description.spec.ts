@@ -50,4 +50,12 @@ describe('mergeDescriptions with three servers', () => {
       queued: 0,
     });
   });
+
+  test('dates a waiter from the server that queued it first', () => {
+    const queuedAt = (since: number): ServerDescription => ({
+      ...FREE,
+      waiters: [{ member: 'b', since, share: undefined, listening: undefined }],
+    });
+    expect(mergeDescriptions('order', [2, 1, 3].map(queuedAt), 2).waiters).toMatchObject([{ since: 1 }]);
+  });
 });
