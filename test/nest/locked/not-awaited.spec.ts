@@ -18,7 +18,7 @@ class Accounts {
   }
 
   @Locked('account:<0>')
-  async bonus(_id: number, work: Work) {
+  async bonus(_id: number | string, work: Work) {
     await work();
   }
 
@@ -86,6 +86,21 @@ describeWithRedis('Un-awaited work inside a lock', () => {
     expect(fixture.logs.of('warn')).toEqual([
       expect.stringMatching(/Accounts\.bonus was still running when Accounts\.deposit ended.*locks\.detached/u),
     ]);
+  });
+
+  test('causes one warning for all keys if only the nested call is a method', async () => {
+    const { accounts, locks } = await start();
+    for (const id of ['ann', 'bob']) {
+      const end = deferred();
+      let nested: Promise<unknown> | undefined;
+      await locks.run(`account:${id}`, async () => {
+        nested = accounts.bonus(id, async () => end.promise);
+        await fixture.redis.ping();
+      });
+      end.resolve();
+      await nested;
+    }
+    expect(fixture.logs.of('warn')).toEqual([expect.stringContaining('Accounts.bonus')]);
   });
 
   test('is not reported for awaited calls, explicitly re-entrant listeners or nested Observables', async () => {
