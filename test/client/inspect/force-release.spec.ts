@@ -3,6 +3,7 @@ import { StoreFixture } from '../../store/redis/store-fixture.js';
 import { expectBetween } from '../../support/bounds.js';
 import { aborted, recordEvents, rejection } from '../../support/outcomes.js';
 import { inboxOf, openInboxes, queueOf, untilListening, untilQueued } from '../../support/queue.js';
+import { keptBy } from '../../support/redis-fixture.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
@@ -216,6 +217,21 @@ describe('forceRelease (timing)', () => {
     expect((await admin.forceRelease('order')).released).toMatchObject([{ told: true }]);
     await aborted(second);
     await fixture.expectNothingLeft();
+  });
+
+  test('notifies a client each time, and leaves nothing in it, while it holds another lock', async () => {
+    const [holder, admin] = [fixture.client(), fixture.client()];
+    await holder.acquire('stock', { ttl: '1m' });
+    await fixture.sleep(2_500);
+    const forceOnce = async (): Promise<string[]> => {
+      const lock = await holder.acquire('order');
+      await admin.forceRelease('order');
+      await fixture.sleep(10);
+      expect(lock.lost).toMatchObject({ reason: 'forced' });
+      return keptBy(holder);
+    };
+    const keptAtFirst = await forceOnce();
+    expect(await forceOnce()).toEqual(keptAtFirst);
   });
 });
 

@@ -47,6 +47,15 @@ describe('Holding: renewal', () => {
     expectBetween(ms, 90, 102);
   });
 
+  test('extensions that are shorter than the lease do not put off its renewal', async () => {
+    const lock = await fixture.client().acquire('order', { ttl: '30s' });
+    for (let step = 0; step < 10; step++) {
+      await fixture.sleep(6_000);
+      await lock.extend('5s');
+    }
+    expect(await lock.release()).toBe('released');
+  });
+
   test('the lock keeps its owner while all connections are killed repeatedly for longer than a lease', async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');

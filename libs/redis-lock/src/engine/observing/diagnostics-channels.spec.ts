@@ -79,6 +79,18 @@ describe('Diagnostics channels', () => {
     ]);
   });
 
+  test('publish the error of a renewal that fails', async () => {
+    const errors: unknown[] = [];
+    const onMessage = (message: unknown): unknown => errors.push((message as Message)['error']);
+    channel('nestjs-redis-lock:renewal').subscribe(onMessage);
+    leave.push(() => channel('nestjs-redis-lock:renewal').unsubscribe(onMessage));
+    const { client, link } = fixture.client();
+    await client.acquire('order', { ttl: '3s' });
+    link.faults.lostCommands = 1;
+    await fixture.pass(1_500);
+    expect(errors).toMatchObject([{ code: 'LOCK_UNAVAILABLE' }, undefined]);
+  });
+
   test('publish missed ticks', () => {
     const received: unknown[] = [];
     const onMessage = (message: unknown): unknown => received.push(message);
