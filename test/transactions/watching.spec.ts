@@ -193,6 +193,22 @@ describeWithRedis('A data source without any set-up', () => {
         expect(database.warned()).toEqual([]);
       });
 
+      test('a locked call that runs in parallel with the statements of its transaction', async () => {
+        const { source, locks } = await node();
+        const [entered, written] = [deferred(), deferred()];
+        await source.transaction(async (manager) => {
+          const call = locks.run('cache', async () => {
+            entered.resolve();
+            await written.promise;
+          });
+          await entered.promise;
+          await addInvoice(manager);
+          written.resolve();
+          await call;
+        });
+        expect(database.warned()).toEqual([]);
+      });
+
       test('log rows, which TypeORM reads again after it has inserted them', async () => {
         const { app, source } = await node();
         const insert = (id: number) => [`INSERT INTO invoice VALUES (${id}, 1)`, `${READ} WHERE id = ${id}`];
