@@ -112,6 +112,21 @@ describe('A Redlock waiter (timing)', () => {
   });
 });
 
+describe('A Redlock waiter that is still subscribing', () => {
+  const fixture = VirtualFixture.use('redlock');
+
+  test('finds a release that it has missed as soon as it has subscribed', async () => {
+    const waiter = fixture.client(SLOW);
+    const lock = await fixture.client().acquire('k');
+    await fixture.sleep(100);
+    fixture.latency = 10;
+    const waiting = waiter.acquire('k');
+    await fixture.sleep(5);
+    await lock.release();
+    expect((await timed(async () => waiting)).ms).toBeLessThan(100);
+  });
+});
+
 describe('A Redlock waiter that is woken, but overtaken', () => {
   const fixture = VirtualFixture.use('redlock');
 
