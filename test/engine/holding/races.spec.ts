@@ -89,6 +89,17 @@ describe('Races between callers', () => {
     await handle.release();
   });
 
+  test("a listener for a release does not re-enter the caller's other locks", async () => {
+    const client = open({ store: new MemoryLockStore() });
+    const attempt = new Promise((resolve) => {
+      client.events.once('released', () => resolve(client.tryRun('order', () => undefined)));
+    });
+    await client.run('order', async () => {
+      await client.run('stock', () => undefined);
+      expect(await attempt).toMatchObject({ ran: false });
+    });
+  });
+
   test('releasing a lock in the listener for its failed renewal causes no unhandled rejection', async () => {
     const store = new StallingStore();
     const locks = open({ store });
