@@ -12,8 +12,8 @@ const FILES = {
     name: 'library',
     version: '1.0.0',
     workspaces: ['app'],
-    scripts: { prepare: 'node scripts/setup/prepare.mjs', 'build:lib': 'cp -RL node_modules/rolldown/. dist' },
-    devDependencies: { rolldown: 'file:tool' },
+    scripts: { prepare: 'node scripts/setup/prepare.mjs', 'build:lib': 'cp -RL node_modules/typescript-7/. dist' },
+    devDependencies: { rolldown: 'file:tool', 'typescript-7': 'file:tool' },
   },
   'app/package.json': { name: 'app', dependencies: { library: 'file:..' } },
   'tool/package.json': { name: 'rolldown', version: '1.0.0' },
@@ -36,6 +36,11 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true, force: true }));
 
+async function npm(command: string, mode: string): Promise<void> {
+  const env = { PATH: process.env['PATH'], HOME: cwd, NODE_ENV: mode, npm_config_offline: 'true' };
+  await promisify(execFile)('npm', [...command.split(' '), '--no-update-notifier'], { cwd, env });
+}
+
 test.each([
   { command: 'install --omit=dev', mode: 'development', hasDist: false, builds: false },
   { command: 'install', mode: 'production', hasDist: true, builds: false },
@@ -45,9 +50,14 @@ test.each([
   'npm $command works with NODE_ENV=$mode (has dist: $hasDist, builds: $builds)',
   async ({ command, mode, hasDist, builds }) => {
     if (hasDist) await mkdir(join(cwd, 'dist'));
-    const env = { PATH: process.env['PATH'], HOME: cwd, NODE_ENV: mode, npm_config_offline: 'true' };
-    await promisify(execFile)('npm', [...command.split(' '), '--no-update-notifier'], { cwd, env });
+    await npm(command, mode);
     expect(existsSync(join(cwd, 'dist/package.json'))).toBe(builds);
   },
   120_000,
 );
+
+test('npm pack installs a build tool that an earlier release did not need', async () => {
+  await cp(join(cwd, 'tool'), join(cwd, 'node_modules/rolldown'), { recursive: true });
+  await npm('pack', 'development');
+  expect(existsSync(join(cwd, 'dist/package.json'))).toBe(true);
+}, 120_000);
