@@ -27,9 +27,9 @@ const nest = (nest, cli) => ({
   ...common,
 });
 const nest10 = { ...nest('10.4.22', '10.4.9'), typescript: '5.9.3' };
-const nest11 = { ...nest('11.2.12', '11.0.13'), typescript: '5.9.3' };
-const core12 = { '@nestjs/common': '12.7.2', '@nestjs/core': '12.7.0' };
-const nest12 = { ...nest('12.6.3', '12.0.15'), ...core12, typescript: '6.0.3' };
+const nest11 = { ...nest('11.2.16', '11.0.13'), typescript: '5.9.3' };
+const core12 = { '@nestjs/common': '12.8.0', '@nestjs/core': '12.8.0' };
+const nest12 = { ...nest(core12['@nestjs/core'], '12.0.15'), typescript: '6.0.3' };
 const schedule10 = { '@nestjs/schedule': '4.1.2' };
 const schedule11 = { '@nestjs/schedule': '6.1.3' };
 const schedule12 = { '@nestjs/schedule': '12.0.4' };
@@ -38,7 +38,7 @@ const terminus10 = { '@nestjs/terminus': '10.3.0' };
 const terminus11 = { '@nestjs/terminus': '11.1.1' };
 const terminus12 = { '@nestjs/terminus': '12.2.0' };
 const config4 = { '@nestjs/config': '4.0.2' };
-const config12 = { '@nestjs/config': '12.1.1' };
+const config12 = { '@nestjs/config': '12.1.2' };
 const jest = { jest: '30.5.2', 'ts-jest': '29.4.15', '@types/jest': '30.0.0' };
 const vitest = { vitest: '4.1.12', vite: '8.0.0' };
 
@@ -161,7 +161,7 @@ export const scriptRows = [
     what: 'No Nest, from git with npm, beside TypeORM and BullMQ',
     git: true,
     reduced: IS_FULL_RUN,
-    packages: { ...compiler, typeorm: '1.1.4', bullmq: '6.7.6' },
+    packages: { ...compiler, typeorm: '1.1.4', bullmq: '6.9.0' },
   },
   { name: 'script-pnpm', what: 'No Nest, from git with pnpm', git: true, pnpm: '10.34.10', packages: compiler },
   { name: 'script', what: 'No Nest, from the tarball', reduced: true, packages: compiler },
