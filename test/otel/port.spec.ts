@@ -1,4 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
+import { diag, INVALID_SPAN_CONTEXT, trace as tracing } from '@opentelemetry/api';
 import { openTelemetry } from 'nestjs-redis-lock/otel';
 import { MAX_TEMPLATES } from '../../libs/redis-lock/src/otel/client-metrics.js';
 import { SAMPLES_PER_SECOND } from '../../libs/redis-lock/src/otel/series.js';
@@ -187,6 +188,30 @@ describe('Spans', () => {
       expect(span.links).toEqual([]);
       expect(span.status).toEqual({ code: 2 });
       expect(span.attributes).toMatchObject({ 'error.type': 'LOCK_BUSY' });
+    },
+  );
+
+  test.each(['addLink', 'end'] as const)(
+    "of a waiter are ended, and diag gets the error, if the tracer's %s throws",
+    async (method) => {
+      const error = new Error('Not implemented');
+      const span = Object.assign(tracing.wrapSpanContext(INVALID_SPAN_CONTEXT), {
+        isRecording: () => true,
+        addLink: jest.fn(),
+        end: jest.fn(),
+      });
+      span[method].mockImplementation(() => {
+        throw error;
+      });
+      const reported = deferred<unknown>();
+      const spy = jest.spyOn(diag, 'error').mockImplementation((_, cause) => reported.resolve(cause));
+      const holder = acquire(sdk.telemetry().observe(healthy));
+      const tracerProvider = { getTracer: () => ({ startSpan: () => span }) } as never;
+      const waiter = startAcquire(sdk.telemetry({ tracerProvider }).observe(healthy));
+      waiter.refused?.({ ...busy, isExpected: false, behind: Promise.resolve(holder.trace) });
+      expect(await reported.promise).toBe(error);
+      spy.mockRestore();
+      expect(span.end).toHaveBeenCalledTimes(1);
     },
   );
 
