@@ -4,7 +4,7 @@ import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 
 /** The layout of this repository, with a build that only needs its tool to be installed. */
 const FILES = {
@@ -36,9 +36,9 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true, force: true }));
 
-async function npm(command: string, mode: string): Promise<void> {
+async function npm(command: string, mode: string, folder = cwd): Promise<void> {
   const env = { PATH: process.env['PATH'], HOME: cwd, NODE_ENV: mode, npm_config_offline: 'true' };
-  await promisify(execFile)('npm', [...command.split(' '), '--no-update-notifier'], { cwd, env });
+  await promisify(execFile)('npm', [...command.split(' '), '--no-update-notifier'], { cwd: folder, env });
 }
 
 test.each([
@@ -56,8 +56,34 @@ test.each([
   120_000,
 );
 
-test('npm pack installs a build tool that an earlier release did not need', async () => {
-  await cp(join(cwd, 'tool'), join(cwd, 'node_modules/rolldown'), { recursive: true });
-  await npm('pack', 'development');
-  expect(existsSync(join(cwd, 'dist/package.json'))).toBe(true);
-}, 120_000);
+describe('In a clone that has built an earlier release, with fewer build tools', () => {
+  beforeEach(async () => {
+    await cp(join(cwd, 'tool'), join(cwd, 'node_modules/rolldown'), { recursive: true });
+    await mkdir(join(cwd, 'dist'));
+  });
+
+  test('npm pack builds again', async () => {
+    await npm('pack', 'development');
+    expect(existsSync(join(cwd, 'dist/package.json'))).toBe(true);
+  }, 120_000);
+
+  test('an app that installs the folder gets a new build', async () => {
+    const shop = join(cwd, 'shop');
+    await mkdir(shop);
+    await writeFile(join(shop, 'package.json'), '{}');
+    await npm('install ..', 'development', shop);
+    expect(existsSync(join(shop, 'node_modules/library/dist/package.json'))).toBe(true);
+  }, 120_000);
+
+  test.each([
+    ['install --omit=dev', 'development'],
+    ['install', 'production'],
+  ])(
+    'npm %s with NODE_ENV=%s fetches no build tool',
+    async (command, mode) => {
+      await npm(command, mode);
+      expect(existsSync(join(cwd, 'node_modules/typescript-7'))).toBe(false);
+    },
+    120_000,
+  );
+});
