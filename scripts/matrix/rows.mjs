@@ -196,6 +196,13 @@ export const grpcRows = ['10.4.8', nest10['@nestjs/core'], '11.0.20', nest11['@n
   },
 }));
 
+export const hookOrderRow = {
+  name: 'hook-order',
+  what: 'The specs of the order of hooks on Nest 12.7, the last version that sorts them by distance alone',
+  reduced: true,
+  packages: { '@nestjs/common': '12.7.2', '@nestjs/core': '12.7.0', '@nestjs/testing': '12.6.3' },
+};
+
 export const instrumentedRow = {
   name: 'instrumented',
   what: 'The specs of Nest applications and transactions, with the proxies of @nestjs/observe',
