@@ -1,9 +1,9 @@
-# Finds out every week whether a new version of another package has changed a member that the library uses.
+# Finds out every day whether a new version of another package has changed a member that the library uses.
 name: newest-versions
 
 on:
   schedule:
-    - cron: '43 4 * * 1'
+    - cron: '43 4 * * *'
   workflow_dispatch:
 
 permissions:

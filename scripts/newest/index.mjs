@@ -1,19 +1,34 @@
 #!/usr/bin/env node
-// Tests a copy of the checkout on the newest Nest packages, ioredis, TypeORM and cron, whatever is pinned.
+// Tests a copy of the checkout on the newest release of each package that `PEERS` matches, whatever is pinned.
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { CheckoutCopy } from '../lib/checkout-copy.mjs';
 import { lineOf } from '../lib/counts.mjs';
 
-const CONNECTION_SPECS = ['private-members', 'sentinel', 'cluster', 'failover'];
+const PEERS = /^(@nestjs\/.+|@opentelemetry\/.+|bullmq|cron|ioredis|typeorm)$/;
+
+// The long specs of those packages, and of the undocumented members that docs/architecture.md lists.
+const CONNECTION_SPECS = [
+  'private-members',
+  'sentinel',
+  'cluster',
+  'failover',
+  'connection/rotation',
+  'connection/unreachable',
+  'missing-commands',
+];
 const FRAMEWORK_SPECS = [
+  'entry-points/bullmq-recipe',
   'entry-points/grpc',
   'test/nest/guest',
   'nest/http/interceptors',
   'nest/handlers/other-interceptors',
   'nest/handlers/request-endings',
   'nest/idempotent/responses',
-  'transactions/nesting',
+  'nest/schedule/.*processes',
+  'schedule-zones',
+  'otel/(prometheus|queries)',
+  'transactions/(nesting|postgres)',
 ];
 
 const STEPS = [
@@ -27,9 +42,9 @@ const STEPS = [
 const copy = await CheckoutCopy.make();
 const manifest = (/** @type {string} */ folder) =>
   JSON.parse(readFileSync(join(copy.folder, folder, 'package.json'), 'utf8'));
-const newest = Object.keys({ ...manifest('.').devDependencies, ...manifest('apps/flash-sale').dependencies })
-  .filter((name) => /^(@nestjs\/.+|ioredis|typeorm|cron)$/.test(name))
-  .map((name) => `${name}@latest`);
+const pinned = { ...manifest('.').devDependencies, ...manifest('apps/flash-sale').dependencies };
+const peers = Object.keys(pinned).filter((name) => PEERS.test(name));
+const newest = peers.map((name) => `${name}@latest`);
 const install = ['install', '--save-dev', '--force', '--workspaces', '--include-workspace-root', '--loglevel=error'];
 if ((await copy.run('npm', [...install, '--no-audit', ...newest, 'ioredis5@npm:ioredis@5'])) !== 0) process.exit(1);
 // @nestjs/schedule pins its own copy of cron, and the specs need it to use the same copy as they do.
@@ -40,5 +55,6 @@ for (const [program = '', ...args] of STEPS) {
   console.log(`\n== ${program} ${args.join(' ')}`);
   counts[(await copy.run(program, args)) === 0 ? 'passed' : 'failed']++;
 }
+console.log(`\n${peers.map((name) => `${name} ${manifest(`node_modules/${name}`).version}`).join('\n')}`);
 console.log(`\nSteps: ${lineOf(counts)}`);
 if (counts.failed > 0) process.exitCode = 1;

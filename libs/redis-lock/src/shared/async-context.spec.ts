@@ -1,7 +1,5 @@
-import { AsyncResource } from 'node:async_hooks';
+import { AsyncResource, createHook } from 'node:async_hooks';
 import { expect, test } from '@jest/globals';
-import { ROOT_CONTEXT } from '@opentelemetry/api';
-import { AsyncHooksContextManager } from '@opentelemetry/context-async-hooks';
 import { asyncContext, enterContext, runInBackground } from './async-context.js';
 
 test("an entered context lasts for the caller's work, but doesn't reach the next event of its socket", async () => {
@@ -16,12 +14,15 @@ test("an entered context lasts for the caller's work, but doesn't reach the next
 });
 
 test("background work preserves the caller's context in a tracer that uses async hooks", () => {
-  const manager = new AsyncHooksContextManager().enable();
-  const own = ROOT_CONTEXT.setValue(Symbol('request'), 7);
-  const after = manager.with(own, () => {
-    runInBackground(() => undefined);
-    return manager.active();
-  });
-  manager.disable();
-  expect(after).toBe(own);
+  // Such a tracer keeps a stack, and pops it even after a resource that it doesn't know.
+  const stack = ['request'];
+  const known = new Set<number>();
+  const tracer = createHook({
+    init: (id) => known.add(id),
+    before: (id) => known.has(id) && stack.push('inherited'),
+    after: () => stack.pop(),
+  }).enable();
+  runInBackground(() => undefined);
+  tracer.disable();
+  expect(stack).toEqual(['request']);
 });
