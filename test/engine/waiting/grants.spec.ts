@@ -5,9 +5,9 @@ import type { CommandLog } from '../../support/command-log.js';
 import { openInboxes, untilQueued } from '../../support/queue.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
-describe('Queue: a lock that was granted', () => {
-  const fixture = VirtualFixture.use();
+const fixture = VirtualFixture.use();
 
+describe('Queue: a lock that was granted', () => {
   /** Acquires a lock through a delivered grant, rather than by polling. */
   async function granted(options: LockOptions): Promise<{ lock: LockHandle; log: CommandLog; client: LockClient }> {
     const [holder, client] = [fixture.client(), fixture.client()];
@@ -49,5 +49,53 @@ describe('Queue: a lock that was granted', () => {
     await lock.run(async () => client.run('order', ({ fencingToken }) => expect(fencingToken).toBe(lock.fencingToken)));
     await lock.release();
     await fixture.expectNothingLeft();
+  });
+});
+
+describe.each(['2s', '30s'] as const)('A waiter with a ttl of %s runs only after the real holder', (ttl) => {
+  /** Each case sends the waiter the message of a grant that it doesn't have, and returns the real holder's lock. */
+  test.each<[string, (first: LockHandle, waiter: LockClient) => Promise<LockHandle>]>([
+    [
+      'if an operator takes its grant away while its event loop is blocked',
+      async (first, waiter) => {
+        const other = fixture.client();
+        void fixture.block(waiter, 100);
+        await first.release();
+        await other.forceRelease('order');
+        return other.acquire('order', { wait: 0 });
+      },
+    ],
+    [
+      'if a failover loses its grant while the message is under way',
+      async (first, waiter) => {
+        setTimeout(fixture.holdReplies(waiter), 100);
+        await first.release();
+        await fixture.redis.del(await fixture.redis.keys('*'));
+        return fixture.client().acquire('order', { wait: 0 });
+      },
+    ],
+    [
+      'if no script has sent the message of its grant',
+      async (first) => {
+        const key = fixture.redisKey('order');
+        const [member = ''] = await fixture.redis.zrange(`${key}:queue`, 0, '0');
+        const inbox = `${fixture.prefix}:inbox:${member.split('#')[0]}`;
+        expect(await fixture.redis.publish(inbox, `${first.fencingToken + 1_000} ${member} ${key}`)).toBe(1);
+        return first;
+      },
+    ],
+  ])('%s', async (_, sendFalseGrant) => {
+    const waiter = fixture.client();
+    await openInboxes(fixture, waiter);
+    const first = await fixture.client().acquire('order');
+    const steps: string[] = [];
+    const work = waiter.run('order', () => steps.push('the waiter runs'), { ttl, wait: '20s' });
+    await untilQueued(fixture, 'order', 1);
+    const holder = await sendFalseGrant(first, waiter);
+    await fixture.sleep(500);
+    steps.push('the holder ends');
+    expect(await holder.release()).toBe('released');
+    await work;
+    expect(steps).toEqual(['the holder ends', 'the waiter runs']);
   });
 });
