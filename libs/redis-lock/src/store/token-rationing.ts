@@ -1,11 +1,13 @@
+// Tokens follow the server's clock in µs, and each can reserve 16 more for local hand-overs. At 100,000 such locks a
+// second, the counter would gain 0.7 s on the clock each second. After a failover that lost it, new tokens would be lower
+// than those in the database, which would refuse their writes.
 import { BEFORE_NUMBER, RATIONED } from './layout.js';
 import { RESERVED_SHARE_TOKENS, RESERVED_TOKENS, type LockStore, type Share } from './lock-store.js';
 
 /**
- * A store whose keys share one token counter. If it reserved numbers after every token, a high rate of locks would push
- * that counter ahead of the clock, and tokens would decrease if the counter were then lost. So it *rations* them: it
- * reserves none while the counter is ahead, but only for members whose names show that they accept this. A token
- * without reserved numbers is odd.
+ * A store whose keys share one token counter, and that *rations* the reserved numbers: it reserves none while the counter
+ * is ahead of the clock, but only for members whose names show that they accept this. A token without reserved numbers
+ * is odd.
  */
 export interface RationingStore {
   readonly rationsTokens: true;

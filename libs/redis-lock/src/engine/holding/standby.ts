@@ -4,7 +4,10 @@ import type { RenewCommand } from '../../store/lock-store.js';
 /** A lease that the standby thread may renew. */
 export type WatchedLease = Pick<RenewCommand, 'key' | 'member' | 'token' | 'share'>;
 
-/** Renews leases from another thread when this thread is late because its event loop is blocked. */
+/**
+ * Work that computes for 40 s under a 30 s lease blocks the timer that would renew it. With `watchdog: 'thread'`, the
+ * *standby* renews leases from another thread whenever this one is late.
+ */
 export interface Standby {
   /** Starts the thread without waiting for it. Call this while an acquire command is in flight. */
   start(): void;
