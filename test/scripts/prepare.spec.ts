@@ -67,13 +67,21 @@ describe('In a clone that has built an earlier release, with fewer build tools',
     expect(existsSync(join(cwd, 'dist/package.json'))).toBe(true);
   }, 120_000);
 
-  test('an app that installs the folder gets a new build', async () => {
-    const shop = join(cwd, 'shop');
-    await mkdir(shop);
-    await writeFile(join(shop, 'package.json'), '{}');
-    await npm('install ..', 'development', shop);
-    expect(existsSync(join(shop, 'node_modules/library/dist/package.json'))).toBe(true);
-  }, 120_000);
+  test.each([
+    ['install ..', 'node_modules'],
+    ['install .. --global --prefix=.', 'lib/node_modules'],
+    ['install .. --location=global --prefix=.', 'lib/node_modules'],
+  ])(
+    'npm %s in another folder gets a new build',
+    async (command, target) => {
+      const shop = join(cwd, 'shop');
+      await mkdir(shop);
+      await writeFile(join(shop, 'package.json'), '{}');
+      await npm(command, 'development', shop);
+      expect(existsSync(join(shop, target, 'library/dist/package.json'))).toBe(true);
+    },
+    120_000,
+  );
 
   test.each([
     ['install --omit=dev', 'development'],
