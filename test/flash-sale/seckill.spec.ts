@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { request, type Server, type ServerResponse } from 'node:http';
 import { afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { LockService } from 'nestjs-redis-lock';
 import { StatsService } from '../../apps/flash-sale/src/demo/stats.service.js';
@@ -6,10 +8,17 @@ import type { NodeReport } from '../../apps/flash-sale/src/page/reports.js';
 import { SaleRedis } from '../../apps/flash-sale/src/queued/sale-redis.js';
 import type { TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { describeWithMariadb } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { deferred, waitFor } from '../support/wait-for.js';
 import { useNodes } from './support/use-nodes.js';
 
-const routes = ['', '/simple', '/in-process'];
+const routes = ['', '/interceptor', '/simple', '/in-process'];
+
+/** Whether a click gets its turn within the route's `wait` depends on the machine, so it retries, as a 429 asks. */
+const buyPatiently = async (app: TestApp, voucherId: number, route: string) =>
+  waitFor(async () => {
+    const response = await app.buy(voucherId, route, 7);
+    return response.status !== 429 && response;
+  });
 
 describeWithMariadb('the flash sale', () => {
   const { node } = useNodes(2);
@@ -18,6 +27,12 @@ describeWithMariadb('the flash sale', () => {
   afterEach(() => void jest.restoreAllMocks());
 
   describe.each(routes)('POST /voucher-order/seckill/:voucherId%s', (route) => {
+    // The interceptor builds its key before the pipes run, so it's the first to refuse a value that isn't an integer.
+    const malformed = (part: string, name: string): unknown =>
+      route === '/interceptor'
+        ? expect.stringContaining(`Invalid lock key: check ${part}.${name}`)
+        : `${name} must be a positive integer`;
+
     test('gives a user one order, and refuses a second', async () => {
       const voucherId = await app.newVoucher();
       const { status, body } = await app.buy(voucherId, route, 7);
@@ -31,12 +46,7 @@ describeWithMariadb('the flash sale', () => {
 
     test('creates one order for 20 concurrent clicks of a user', async () => {
       const voucherId = await app.newVoucher();
-      // How many clicks get their turn within the route's `wait` depends on the machine. The others retry, as a 429 asks.
-      const click = async () =>
-        waitFor(async () => {
-          const response = await app.buy(voucherId, route, 7);
-          return response.status !== 429 && response;
-        });
+      const click = async () => buyPatiently(app, voucherId, route);
       const responses = await Promise.all(Array.from({ length: 20 }, click));
       expect(responses.filter(({ status }) => status === 201)).toHaveLength(1);
       expect(responses.filter(({ message }) => message === 'User has already purchased')).toHaveLength(19);
@@ -59,21 +69,75 @@ describeWithMariadb('the flash sale', () => {
       expect(await app.buy(99_999, route, 7)).toMatchObject({ status: 404, message: 'No such voucher' });
     });
 
-    test.each([undefined, 'abc', '0', '07', '-1', '1.5', '1e3', '9007199254740993'])(
-      'responds with 400 for the user id %s',
+    test.each([undefined, 'abc', '07', '1.5', '1e3'])(
+      'responds with 400 for the malformed user id %s',
       async (user) => {
         expect(await app.buy(1, route, user)).toMatchObject({
           status: 400,
-          message: 'x-user-id must be a positive integer',
+          message: malformed('headers', 'x-user-id'),
         });
       },
     );
 
+    test.each(['0', '-1', '9007199254740993'])('responds with 400 for the user id %s', async (user) => {
+      expect(await app.buy(1, route, user)).toMatchObject({
+        status: 400,
+        message: 'x-user-id must be a positive integer',
+      });
+    });
+
     test('responds with 400 for a voucher id that is not in canonical form', async () => {
-      const message = 'voucherId must be a positive integer';
+      const message = malformed('params', 'voucherId');
       expect(await app.buy('abc', route, 7)).toMatchObject({ status: 400, message });
       expect(await app.buy('07', route, 7)).toMatchObject({ status: 400, message });
     });
+  });
+
+  const waitersFor = async (voucherId: number) =>
+    (await app.app.get(LockService).inspect(`order:7:${voucherId}`)).waiting;
+
+  test.each([
+    ['', '/interceptor'],
+    ['/interceptor', ''],
+  ])('lets :voucherId%s exclude :voucherId%s on another node, without the unique index', async (first, second) => {
+    const voucherId = await app.newVoucher();
+    const [checked, resumed] = [deferred(), deferred()];
+    jest.spyOn(app.orders, 'existsBy').mockImplementationOnce(async () => {
+      checked.resolve();
+      await resumed.promise;
+      return false;
+    });
+    const indexHits = () => [app, node(1)].map((each) => each.app.get(StatsService).indexHits);
+    const hitsBefore = indexHits();
+    const winner = app.buy(voucherId, first, 7);
+    await checked.promise;
+    let hasEnded = false;
+    const loser = buyPatiently(node(1), voucherId, second).finally(() => (hasEnded = true));
+    await waitFor(async () => hasEnded || waitersFor(voucherId)).finally(resumed.resolve);
+    expect(await Promise.all([winner, loser])).toMatchObject([
+      { status: 201 },
+      { status: 400, message: 'User has already purchased' },
+    ]);
+    expect(indexHits()).toEqual(hitsBefore);
+    expect(await app.orders.countBy({ voucherId })).toBe(1);
+  });
+
+  test('places no order for a client that disconnects while it waits at /interceptor', async () => {
+    const voucherId = await app.newVoucher();
+    await using elsewhere = await node(1).app.get(LockService).acquire(`order:7:${voucherId}`);
+    const url = `${await app.app.getUrl()}/voucher-order/seckill/${voucherId}/interceptor`;
+    const client = request(url, { method: 'POST', headers: { 'x-user-id': '7' } })
+      .on('error', () => {})
+      .end();
+    const [, response] = (await once(app.app.getHttpServer() as Server, 'request')) as [unknown, ServerResponse];
+    const noticed = once(response, 'close');
+    await waitFor(async () => waitersFor(voucherId));
+    client.destroy();
+    await noticed;
+    await elsewhere.release();
+    // If the first request were still queued, it would get the user's only order.
+    expect(await buyPatiently(app, voucherId, '/interceptor')).toMatchObject({ status: 201 });
+    expect(await app.orders.countBy({ voucherId })).toBe(1);
   });
 
   test("responds with 429 if the request doesn't get the lock in time", async () => {

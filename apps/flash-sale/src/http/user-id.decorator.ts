@@ -6,5 +6,8 @@ const RequestHeader = createParamDecorator(
   (name: string, context: ExecutionContext) => context.switchToHttp().getRequest<IncomingMessage>().headers[name],
 );
 
-/** The id of the requesting user. Anyone can forge this header, so a real app takes the user from its auth guard. */
+/**
+ * The id of the requesting user. Anyone can forge this header, so a real app takes the user from its auth guard, both
+ * here and in the key of `SeckillController.buyIntercepted`.
+ */
 export const UserId = (): ParameterDecorator => RequestHeader('x-user-id', PositiveIntPipe);
