@@ -11,11 +11,11 @@ interface Invoices {
   work(job: unknown): Promise<void>;
 }
 
-/** Imports the RabbitMQ consumer, with `book` as the body of its `credit`. */
+/** Imports the RabbitMQ consumer, with `book` instead of the transaction in its `credit`. */
 export async function importConsumer(book: () => Promise<unknown>): Promise<Type<Consumer>> {
   const recipe = await importRecipe<{ DepositsConsumer: Type<Consumer> }>('docs/queues.md', 'class DepositsConsumer', {
     given: { book },
-    replace: [/async credit\(.*\{/, '$& await book();'],
+    replace: [/await dataSource\.transaction\(.*\}\);/s, 'await book();'],
   });
   return recipe.DepositsConsumer;
 }
