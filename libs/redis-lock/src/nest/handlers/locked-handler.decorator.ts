@@ -19,12 +19,16 @@ export type LockedHandlerOptions = Omit<LockedOptions, 'onBusy' | 'returns' | 'w
  * Raw values aren't canonical: `/9` and `/09` are the same voucher, but two different keys. Write `<params.id:int>`, or
  * prefer `@Locked`, which sees the values after the pipes.
  *
+ * `request.user` and the session are loaded before the lock, so a request that has waited sees old data. Take only the
+ * ID from `request.user`, and read the row under the lock. Reload and save a session there too.
+ *
  * The lock is held until the handler has finished, including its Observable. If HTTP responds with a stream, or GraphQL
  * with a subscription, it's held until that has ended. A client that disconnects while its request waits leaves the
  * queue, except in GraphQL and microservices, which don't report it.
  *
  * This is an interceptor, so it does nothing where Nest doesn't run interceptors: cron jobs, events, queues, and
- * GraphQL fields (`@ResolveField`, unless `fieldResolverEnhancers` enables them). Use `@Locked` there.
+ * GraphQL fields (`@ResolveField`, unless `fieldResolverEnhancers` enables them). Use `@Locked` there. A direct call of
+ * the method, as in a unit test, isn't locked either.
  *
  * >```ts
  * >@Post(':voucherId')
