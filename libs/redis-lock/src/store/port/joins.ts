@@ -15,6 +15,8 @@ export interface JoinStore {
   /**
    * Ends this member's hold, and keeps the key locked until another member joins. Returns false, and changes nothing,
    * if this member doesn't own the lock, or if another has joined after it, even one that has left since.
+   *
+   * `renew` can run beside it, so a store with optimistic writes must retry a conflict in both.
    */
   handOff?(command: HandOffCommand): Promise<boolean>;
 }
