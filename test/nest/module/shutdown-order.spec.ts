@@ -1,4 +1,3 @@
-import type { Server } from 'node:http';
 import { describe, expect, jest, test } from '@jest/globals';
 import { BullModule, Processor, WorkerHost } from '@nestjs/bullmq';
 import { Controller, Get, Injectable } from '@nestjs/common';
@@ -95,7 +94,7 @@ describeWithRedis('During the shutdown', () => {
       const response = fetch(await app.getUrl(), { headers: { connection: 'close' } });
       await app.get(Payments).charged.promise;
       const closing = app.close();
-      await waitFor(() => !(app.getHttpServer() as Server).listening);
+      await waitFor(() => !app.getHttpServer().listening);
       app.get(Payments).goOn.resolve();
       const { status } = await response;
       await closing;
