@@ -1,7 +1,8 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { LockLostError, LockShutdownError, LockTimeoutError } from 'nestjs-redis-lock/core';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';
+import { MemoryFixture } from '../../support/memory-fixture.js';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';
@@ -73,5 +74,18 @@ describeWithRedis('Nested idempotent calls', () => {
     })();
     over.resolve();
     expect(await child).toBe('parent');
+  });
+});
+
+describe('An idempotent call inside a lock on its key', () => {
+  const fixture = MemoryFixture.use();
+
+  test('runs again once its result has expired', async () => {
+    const { client } = fixture.client({ store: fixture.store });
+    await client.run('pay', async () => {
+      await client.idempotent('pay', () => 'first', { keep: '5s' });
+      await fixture.pass(6_000);
+      expect(await client.idempotent('pay', () => 'second')).toBe('second');
+    });
   });
 });

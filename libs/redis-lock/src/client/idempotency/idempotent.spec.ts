@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import { expect, jest, test } from '@jest/globals';
 import { createLockClient } from '../../create-lock-client.js';
 
@@ -11,3 +12,10 @@ test("a call that is aborted during its first read doesn't wait for the reply", 
   await expect(call).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
   reply(undefined);
 }, 5_000);
+
+test('a call leaves no listener on its signal', async () => {
+  await using locks = createLockClient({ store: 'memory' });
+  const { signal } = new AbortController();
+  await locks.idempotent('a', () => 1, { signal });
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
+});
