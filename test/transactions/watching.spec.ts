@@ -399,6 +399,22 @@ describeWithRedis('A data source without any set-up', () => {
       expect([result, await database.numbers(), database.warned()]).toEqual(['paid', [1], [code]]);
     });
 
+    test("warnings: 'throw' only logs if the commit has begun, so the result is stored", async () => {
+      const { source, locks } = await node({ lock: { warnings: 'throw' } });
+      const runner = source.createQueryRunner();
+      await runner.startTransaction();
+      let commit: Promise<void> | undefined;
+      const result = await locks.idempotent('payment', async () => {
+        await pay(runner.manager, 'paid');
+        commit = runner.commitTransaction();
+        return 'paid';
+      });
+      await commit;
+      await runner.release();
+      expect([result, await locks.idempotent('payment', () => 'again')]).toEqual(['paid', 'paid']);
+      expect([await database.payments(), database.warned()]).toEqual([['paid'], ['RECORDED_BEFORE_COMMIT']]);
+    });
+
     describe('the watcher', () => {
       test("reads the SQL in the driver's options", async () => {
         const { source, locks } = await node();
