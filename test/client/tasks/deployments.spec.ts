@@ -234,6 +234,20 @@ test('an interval whose minHold skips periods is not overdue', async () => {
   expect([await statesUntil(7 * MINUTE), starts]).toEqual([['ok'], [0, 3, 6]]);
 });
 
+test('a job for one date is garbage-collected once it has run', async () => {
+  let runs = 0;
+  const schedule = (): WeakRef<object> => {
+    const work = (): void => void runs++;
+    const onTick = nodes.client().guard('reminder', work, { job: () => job });
+    const job: CronJob = CronJob.from({ cronTime: new Date(TICK), onTick, start: true });
+    return new WeakRef(work);
+  };
+  const work = schedule();
+  await nodes.until(5 * MINUTE);
+  await collectGarbage();
+  expect([runs, work.deref()]).toEqual([1, undefined]);
+});
+
 describe('a job that the application deletes', () => {
   /** Nothing but the library refers to the job or its task afterwards. */
   async function addAndDelete(locks: LockClient): Promise<WeakRef<object>> {

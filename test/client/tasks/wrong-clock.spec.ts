@@ -56,6 +56,17 @@ describe('After a fast clock is corrected, a task', () => {
     expect(await health()).toBe('overdue');
   });
 
+  test('catches up on a node that stayed up, and is overdue once that node is down', async () => {
+    jest.setSystemTime(TICK + 8 * HOUR + MINUTE);
+    const node = nodes.start({ catchUp: '30m' });
+    await nodes.until(8 * HOUR + 2 * MINUTE);
+    jest.setSystemTime(TICK - 20 * MINUTE);
+    await nodes.until(HOUR + 5 * MINUTE);
+    await node.stop();
+    await nodes.until(4 * HOUR);
+    expect([ticks(), await health()]).toEqual([[0, 60], 'overdue']);
+  });
+
   test('is healthy if only its next tick has run early', async () => {
     await runEarly(HOUR, { catchUp: '1h' });
     await nodes.until(30 * MINUTE);
