@@ -31,6 +31,11 @@ describe('the tick of a call', () => {
     expect(tickOf(new CronTime(expression, 'UTC'), at(now))).toEqual(NO_TICK);
   });
 
+  it('is the latest one, even if the node still expects an earlier one', () => {
+    const schedule = Schedule.of(new CronTime('*/10 * * * * *', 'UTC'));
+    expect(schedule.recent(at('2026-05-04T10:00:21Z'), at('2026-05-04T10:00:10Z'))).toBe(at('2026-05-04T10:00:20Z'));
+  });
+
   it('is the same for nodes whose clocks are apart', () => {
     const time = new CronTime('*/10 * * * * *', 'UTC');
     const ticks = [0, 700, 1_400, 9_900].map((late) => tickOf(time, at('2026-05-04T10:00:10.000Z') + late).tick);
@@ -70,5 +75,16 @@ describe('the tick of a call', () => {
   it('is only available from an object that can compute its next date', () => {
     expect(isCronTime(new CronTime('* * * * *'))).toBe(true);
     expect([undefined, null, 'x', {}, new Date()].map(isCronTime)).toEqual([false, false, false, false, false]);
+  });
+});
+
+describe('a schedule', () => {
+  it('is shared by equal jobs, and forgotten after 1,000 other schedules', () => {
+    const daily = (minute: number): Schedule =>
+      Schedule.of(new CronTime(`${minute % 60} ${Math.floor(minute / 60)} * * *`, 'UTC+1'));
+    const first = daily(0);
+    expect(daily(0)).toBe(first);
+    for (let minute = 1; minute <= 1_000; minute++) daily(minute);
+    expect(daily(0)).not.toBe(first);
   });
 });

@@ -37,6 +37,7 @@ test.each<[string, Partial<WakeFacts>, afterMs: number, backoffStep: number]>([
   ['backs off to at most 5 s', { checkAt: AT_NEXT_WAKE, backoffStep: 9 }, 5_000, 10],
   ['wakes while its job may still appear', noJob, 500, 1],
   ['never wakes for a settled interval', { ...noJob, policy: interval }, Infinity, 0],
+  ['wakes for an interval whose check has failed', { ...noJob, policy: interval, checkAt: AT_NEXT_WAKE }, 500, 1],
   ['wakes for an interval if it has seen another schedule', { ...noJob, policy: interval, otherDueAt: NOW }, 500, 1],
 ])('A node %s', (_rule, given, afterMs, backoffStep) => {
   expect(decideWake({ ...settled, ...given }, NOW, () => 1)).toEqual({ wakeAt: NOW + afterMs, backoffStep });
@@ -84,6 +85,7 @@ test.each<[string, Partial<WakeFacts>, boolean]>([
     { ...noJob, checkAt: AT_NEXT_WAKE, policy: recovering },
     true,
   ],
+  ['does not stay alive without a job once there is nothing to recover', { ...noJob, policy: recovering }, false],
 ])('A task that the application has dropped %s', (_rule, given, stays) => {
   expect(mustStayAlive({ ...settled, ...given })).toBe(stays);
 });
