@@ -228,6 +228,15 @@ test.each<[string, () => { stop(): Promise<void> }]>([
   expect([ran(), nodes.problems]).toEqual([[TICK + 95 * MINUTE], []]);
 });
 
+test('a node whose job never started does not hide that the task is overdue', async () => {
+  const node = nodes.start({});
+  await nodes.until(-30_000);
+  await node.stop();
+  await nodes.start({ cronTime: '30 * * * *' }).job.stop();
+  await nodes.until(MINUTE);
+  expect(await states()).toEqual(['overdue']);
+});
+
 test('an interval whose minHold skips periods is not overdue', async () => {
   const starts: number[] = [];
   interval(MINUTE, starts, { minHold: '2.5m' });
@@ -299,6 +308,18 @@ describe('a job that the application deletes', () => {
       expect(await states()).toEqual(['ok']);
     },
   );
+
+  test('does not hide the missed tick of the job that replaces it', async () => {
+    const { locks, job: old, link } = nodes.start({});
+    await nodes.until(-30_000);
+    await old.stop();
+    const onTick = locks.guard('export', () => undefined, { job: () => job });
+    const job: CronJob = CronJob.from({ cronTime: '0 * * * *', timeZone: 'UTC', onTick, start: true });
+    await nodes.until(-1);
+    link.before = (): void => void (link.isDown = Date.now() < TICK + 45_000);
+    await nodes.until(2 * MINUTE);
+    expect(await states()).toEqual(['missed']);
+  });
 
   test('needs a valid name to be removed', async () => {
     await expect(nodes.client().removeTask('')).rejects.toMatchObject({ code: 'LOCK_ARGUMENT' });

@@ -122,6 +122,25 @@ describe.each<[string, Row<string>[]]>([
       ['a tick after an abandoned run is missed', '02:30', [ran('01:00', {})], 'abandoned 01:00, missed 02:00'],
       ['a tick that started without a record is not missed', '02:30', [{ view: { lastStartedTick: TWO } }], ''],
       ['only the next tick of a replaced schedule is reported', '04:30', [otherSchedule], 'missed 01:30'],
+      ['a tick of a replaced schedule is not missed if it ran', '04:30', [otherSchedule, ran('01:30', { ms: 1 })], ''],
+      [
+        'a tick that was due after its schedule was replaced is not missed',
+        '01:40',
+        [otherSchedule, { view: { upSince: at('01:20') } }],
+        '',
+      ],
+      [
+        'a tick is not missed while another schedule applied',
+        '02:30',
+        [{ record: { declared: { at: at('02:20'), schedule: 'other' } } }],
+        '',
+      ],
+      [
+        'a tick from before its schedule applied is not missed',
+        '02:30',
+        [otherSchedule, { record: { declared: { at: at('02:20'), schedule: schedule.text, nextTick: THREE } } }],
+        '',
+      ],
       ['a node without the job reports nothing', '04:30', [{ view: null }], ''],
       ['a late call still runs', '02:30', [{ record: { missed: { tick: TWO, count: 1 } } }, call(TWO)], 'run 02:00 #1'],
       [
@@ -185,6 +204,12 @@ describe.each<[string, Row<string>[]]>([
         'exhausted 09:00, run 02:00 #1',
       ],
       ['a retry waits for the end of a pause', '02:20', [twice, failed, paused('02:05')], ''],
+      [
+        'a retry runs at once if a clock that is ahead has ended the pause',
+        '02:20',
+        [twice, failed, { settings: { pauses: [{ since: TWO, until: at('02:21'), by: 'ops', resumedBy: 'ops' }] } }],
+        'run 02:00 #2',
+      ],
       ['a retry runs after the job stops', '02:10', [twice, failed, { view: null, wasStopped: true }], 'run 02:00 #2'],
       ['a node whose job never ran does not retry', '02:10', [twice, failed, { view: null }], ''],
       [
