@@ -10,6 +10,7 @@ import {
   type LockClient,
   type LockClientOptions,
 } from 'nestjs-redis-lock/core';
+import { sleep, time } from '../../../libs/redis-lock/src/shared/time.js';
 import { advanceUntilSettled } from '../../support/no-time.js';
 
 export const [MINUTE, HOUR] = [60_000, 3_600_000];
@@ -45,14 +46,18 @@ export class CronNodes {
   private readonly nodes: CronNode[] = [];
 
   constructor() {
+    const { pause } = time;
     beforeEach(() => {
       jest.useFakeTimers({ now: TICK - MINUTE });
+      // The pause after a failed read of the record would take real time.
+      Object.assign(time, { pause: sleep });
       Object.assign(this, { store: new MemoryLockStore(), runs: [], tokens: [], problems: [], warnings: [] });
     });
     afterEach(async () => {
       for (const node of this.nodes.splice(0)) await node.stop();
       for (const client of this.clients.splice(0)) await advanceUntilSettled(client.close());
       await this.store.close();
+      time.pause = pause;
       jest.useRealTimers();
     });
   }
