@@ -101,10 +101,14 @@ describe('around a clock change', () => {
     expect(Schedule.of(new CronTime('59 59 2 * * *', 'Antarctica/Troll')).recent(tick + 1_500)).toBe(tick);
   });
 
-  it('a skipped 02:30 in Sydney becomes a tick at 03:30, which stays current for one minute', () => {
-    const schedule = Schedule.of(new CronTime('30 2 * * *', 'Australia/Sydney'));
-    const tick = Date.parse('2025-10-05T03:30:00+11:00');
-    expect([schedule.recent(tick), schedule.periodAfter(tick)]).toEqual([tick, 23 * HOUR]);
+  it('a skipped 02:30 in Sydney becomes a tick when cron fires, and stays current for one minute', () => {
+    const cronTime = new CronTime('30 2 * * *', 'Australia/Sydney');
+    const schedule = Schedule.of(cronTime);
+    // cron 4.4.0 fires at 03:30, and 4.4.2 at 03:00.
+    const firing = cronTime.getNextDateFrom(new Date('2025-10-05T00:00:00+10:00'), 'Australia/Sydney');
+    expect(firing.toISO()).toMatch(/^2025-10-05T03:[03]0:00/);
+    const [tick, next] = [firing.toMillis(), Date.parse('2025-10-06T02:30:00+11:00')];
+    expect([schedule.recent(tick), schedule.periodAfter(tick)]).toEqual([tick, next - tick]);
     expect([tick - 1, tick + MINUTE].map((now) => schedule.recent(now))).toEqual([undefined, undefined]);
   });
 });
