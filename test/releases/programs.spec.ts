@@ -71,6 +71,8 @@ describe("Today's package, for a program written against", () => {
     }, COMPILE_TIMEOUT_MS);
 
     afterAll(() => {
+      // Jest keeps this closure, and the programs of all releases don't fit in the heap.
+      program = undefined as never;
       if (project) rmSync(project, { recursive: true });
     });
 
