@@ -67,6 +67,8 @@ function contended(about, limit = 1, reach = async (url) => url, callersEach = u
     async worker({ open }, { send, told }) {
       send('started');
       const callers = new Callers(await open({}, String(await told('url'))), 1, limit);
+      // Otherwise V8 may collect what loading the modules left in the middle of the round, in all processes at once.
+      globalThis.gc?.();
       send('ready');
       await told('start');
       callers.start(callersEach, () => 'key');
