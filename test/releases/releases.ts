@@ -16,4 +16,5 @@ export const RELEASES: readonly string[] = [
   '0859eaee80506d11b6cd7d9a4b5b579ea37f53c6',
   '087875000fae8526000c1a95e090200d6748d066',
   '79befe0051e0f65e518bc16d6d6cf9e7484f2259',
+  '1c3dc1b3f7ac646a9396e4a94797b785e1bb92e6',
 ];
