@@ -67,6 +67,37 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
         expect(await token(second.locks)).toBeGreaterThan(Math.max(...tokens));
       });
 
+      if (isRedlock) {
+        test('a lock whose token took a second round excludes the other version, and passes to it', async () => {
+          const monitors = await Promise.all(servers.map(async (redis) => redis.monitor()));
+          const written = new Set<number>();
+          // Of the scripts with three keys, only the one that writes a token has fewer than four arguments.
+          for (const monitor of monitors) {
+            monitor.on('monitor', (_: string, [command = '', , keys, , , , , token, ...rest]: string[]) => {
+              if (/^eval/i.test(command) && keys === '3' && rest.length < 2) written.add(Number(token));
+            });
+          }
+          const raiseCounters = async (token: number): Promise<void> => {
+            for (const redis of servers) await redis.set('lock:fence', token + 3_600_000_000);
+          };
+          try {
+            await raiseCounters(Date.now() * 1_000);
+            const lock = await first.locks.acquire('key');
+            expect(await second.locks.tryAcquire('key')).toBeNull();
+            await raiseCounters(lock.fencingToken);
+            await lock.extend();
+            expect(await lock.release()).toBe('released');
+            const next = await second.locks.acquire('key');
+            expect(next.fencingToken).toBeGreaterThan(lock.fencingToken + 3_600_000_000);
+            expect(await first.locks.tryAcquire('key')).toBeNull();
+            expect(await next.release()).toBe('released');
+            await waitFor(() => written.has(lock.fencingToken) && written.has(next.fencingToken));
+          } finally {
+            for (const monitor of monitors) monitor.disconnect();
+          }
+        });
+      }
+
       test.each(conflicts)('releasing %s wakes the waiter with a message', async (_, held, wanted) => {
         const waiter = second.client({ backoff: { initial: '1s', max: '1s' } });
         stopPolling();

@@ -35,8 +35,10 @@ export const redlockServer: Feature = {
       assert.equal(await propose(lock, owner, TOKEN), TOKEN + 100, "the reply isn't the highest number so far");
       assert.equal(((await propose(lock, owner, TOKEN)) as Reply)[3], 0, 'an old token counts as accepted');
       assert.ok(Number(await lock.run('redlock/token', owner, TOKEN + 200)) > 0, 'the owner has lost its lock');
+      assert.equal(await lock.run('redlock/token', owner, TOKEN, TOKEN + 100), -1, 'a delayed write lowers the token');
       const agreed = ['own', String(TOKEN + 200), String(TOKEN + 200 + RESERVED), 1];
       assert.deepEqual(await propose(lock, owner, TOKEN), agreed, 'the token that was agreed on is forgotten');
+      assert.ok(Number(await lock.run('redlock/token', owner, TOKEN, TOKEN + 200)) > 0, "an attempt's own token stays");
     },
 
     'only the owner renews and releases on a node': async (lock) => {
