@@ -1,8 +1,8 @@
 import { now } from '../../../shared/clock.js';
 
 /**
- * Converts times of this process to the server's clock, in µs. The result is late by one round trip at most. Only the
- * deadline by which a server refuses very late commands depends on it.
+ * Converts times of this process to the server's clock, in µs. The result is late by one round trip at most. The
+ * deadline by which a server refuses very late commands depends on it, and so do Redlock's tokens.
  */
 export class ServerClock {
   private offsetUs: number | undefined;
