@@ -1,6 +1,6 @@
 // Longer than other specs: a table with a row for each broken store, and the check that finds it.
 import { describe, expect, test } from '@jest/globals';
-import type { LockStore } from 'nestjs-redis-lock/store';
+import type { AcquireCommand, AcquireReply, LockStore, ReleaseCommand, ReleaseReply } from 'nestjs-redis-lock/store';
 import { storeContract } from 'nestjs-redis-lock/testing';
 import * as admin from './broken-admin.js';
 import * as answers from './broken-stored-results.js';
@@ -263,6 +263,50 @@ describe('The store contract', () => {
 
   test('passes a store that follows every rule', async () => {
     expect(await failedChecks(Store)).toEqual([]);
+  });
+
+  describe('on a machine that stalls for longer than a cooldown', () => {
+    const COOLDOWNS = /minHold|during a cooldown/;
+    const stall = async (): Promise<unknown> => new Promise((resolve) => setTimeout(resolve, 2_500));
+
+    test.each(['before', 'after'])('passes a store whose first release is late, %s it has run', async (when) => {
+      class Stalls extends Store {
+        private releases = 0;
+
+        override async release(command: ReleaseCommand): Promise<ReleaseReply> {
+          const isFirst = this.releases++ === 0;
+          if (isFirst && when === 'before') await stall();
+          const reply = await super.release(command);
+          if (isFirst && when === 'after') await stall();
+          return reply;
+        }
+      }
+      expect(await failedChecks(Stalls, COOLDOWNS)).toEqual([]);
+    });
+
+    test('passes a store whose tokens date from before a late command', async () => {
+      class Proposes extends Store {
+        private acquires = 0;
+
+        override async acquire(command: AcquireCommand): Promise<AcquireReply> {
+          const token = Date.now() * 1_000;
+          // The first that waits for the cooldown to end.
+          if (++this.acquires !== 4) return super.acquire(command);
+          await stall();
+          return { ...(await super.acquire(command)), token };
+        }
+      }
+      expect(await failedChecks(Proposes, /keeps a key locked until minHold/)).toEqual([]);
+    });
+
+    test('fails a store that ignores minHold, however slow it is', async () => {
+      class Slow extends leases.IgnoresMinHold {
+        override async release(command: ReleaseCommand): Promise<ReleaseReply> {
+          return stall().then(async () => super.release(command));
+        }
+      }
+      expect(await failedChecks(Slow, /keeps a key locked until minHold/)).toHaveLength(1);
+    });
   });
 
   describe.each([

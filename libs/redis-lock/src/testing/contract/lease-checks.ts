@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { expectAcquired, expectHeld, LEASE, SHORT, SHORT_US, type Checks } from './store-harness.js';
+import { expectAcquired, expectHeld, hasShortPassed, LEASE, SHORT, SHORT_US, type Checks } from './store-harness.js';
 
 /** Checks of leases and `minHold`. */
 export const leaseChecks: Checks = {
@@ -30,22 +30,29 @@ export const leaseChecks: Checks = {
   },
 
   'keeps a key locked until minHold ends, even for the former holder': async (harness) => {
-    const { token } = expectAcquired(await harness.acquire('a#1'));
-    assert.deepEqual(await harness.release('a#1', { token, minHoldMs: SHORT }), { status: 'kept' });
-    assert.equal(expectHeld(await harness.acquire('b#1')).token, 0, 'a key in its cooldown has no token');
-    assert.equal((await harness.acquire('a#1')).status, 'held');
-    assert.deepEqual(await harness.renew('a#1', token), { status: 'gone' });
-    assert.deepEqual(await harness.release('a#1'), { status: 'lost' });
+    const { first, startedAt } = await harness.withinShort(async (since) => {
+      const { token } = expectAcquired(await harness.acquire('a#1'));
+      assert.deepEqual(await harness.release('a#1', { token, minHoldMs: SHORT }), { status: 'kept' });
+      assert.equal(expectHeld(await harness.acquire('b#1')).token, 0, 'a key in its cooldown has no token');
+      assert.equal((await harness.acquire('a#1')).status, 'held');
+      assert.deepEqual(await harness.renew('a#1', token), { status: 'gone' });
+      assert.deepEqual(await harness.release('a#1'), { status: 'lost' });
+      return { first: token, startedAt: since };
+    });
+    const next = await harness.acquireEventually('b#1');
+    // On Redlock, a token dates from before its command, which may be delayed until the cooldown has ended.
     assert.ok(
-      (await harness.acquireEventually('b#1')).token >= token + SHORT_US,
+      next.token >= first + SHORT_US || hasShortPassed(startedAt),
       'it is acquired only after minHold has ended',
     );
   },
 
   'does not extend a lease to satisfy minHold': async (harness) => {
-    const { token } = expectAcquired(await harness.acquire('a#1', { leaseMs: 2_000 }));
-    assert.deepEqual(await harness.release('a#1', { token, minHoldMs: LEASE }), { status: 'kept' });
-    assert.ok(expectHeld(await harness.acquire('b#1')).remainingMs <= 2_000);
+    await harness.withinShort(async () => {
+      const { token } = expectAcquired(await harness.acquire('a#1', { leaseMs: SHORT }));
+      assert.deepEqual(await harness.release('a#1', { token, minHoldMs: LEASE }), { status: 'kept' });
+      assert.ok(expectHeld(await harness.acquire('b#1')).remainingMs <= SHORT);
+    });
     expectAcquired(await harness.acquireEventually('b#1'));
   },
 

@@ -68,17 +68,20 @@ export const shareChecks: Checks = {
   },
 
   'keeps permits taken until minHold ends': async (harness) => {
-    const { token } = expectAcquired(await harness.acquire('a#1', { share: TWO }));
-    assert.deepEqual(await harness.release('a#1', { token, share: TWO, minHoldMs: SHORT }), { status: 'kept' });
-    assert.deepEqual(await namesOf(harness), [], 'permits in their cooldown have no holder');
-    assert.equal((await holdersOf(harness)).permits, 2);
-    assert.deepEqual(await harness.release('a#1', { token, share: TWO }), { status: 'lost' });
-    expectAcquired(await harness.acquire('b#1', { share: ONE }));
+    const first = await harness.withinShort(async () => {
+      const { token } = expectAcquired(await harness.acquire('a#1', { share: TWO }));
+      assert.deepEqual(await harness.release('a#1', { token, share: TWO, minHoldMs: SHORT }), { status: 'kept' });
+      assert.deepEqual(await namesOf(harness), [], 'permits in their cooldown have no holder');
+      assert.equal((await holdersOf(harness)).permits, 2);
+      assert.deepEqual(await harness.release('a#1', { token, share: TWO }), { status: 'lost' });
+      expectAcquired(await harness.acquire('b#1', { share: ONE }));
+      return token;
+    });
     const next = await until('minHold has ended', async () => {
       const reply = await harness.acquire('c#1', { share: TWO });
       return reply.status === 'acquired' && reply;
     });
-    assert.ok(next.token >= token + SHORT_US, 'it is acquired only after minHold has ended');
+    assert.ok(next.token >= first + SHORT_US, 'it is acquired only after minHold has ended');
   },
 
   'refuses to mix a plain lock and shares on one key': async (harness) => {

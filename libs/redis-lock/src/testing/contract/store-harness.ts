@@ -23,6 +23,9 @@ export const SHORT = 2_000;
 /** `SHORT` as a difference of fencing tokens, which count µs, less a margin for the rounding of two clocks. */
 export const SHORT_US = (SHORT - 10) * 1_000;
 
+/** How often steps are tried that a stall has spoiled. */
+const TRIES = 3;
+
 export interface Attempt {
   readonly leaseMs?: number;
   readonly key?: string;
@@ -34,7 +37,7 @@ export type QueuedReply = HeldReply & { readonly place: QueuePlace };
 
 /** Sends commands to the store under test, for a key that no other check uses. */
 export class StoreHarness {
-  readonly key = `contract-${randomUUID()}`;
+  key = newKey();
   private readonly clients: ContractClient[] = [];
 
   constructor(readonly store: LockStore) {}
@@ -47,6 +50,22 @@ export class StoreHarness {
   /** A harness for the same store with a different key. */
   withNewKey(): StoreHarness {
     return new StoreHarness(this.store);
+  }
+
+  /**
+   * Runs steps that must end before a `SHORT` lease or cooldown does. If they fail after that much time has really
+   * passed, the store may be right, so they start again with a new key.
+   */
+  async withinShort<T>(steps: (startedAt: number) => Promise<T>): Promise<T> {
+    for (let tries = 1; ; tries++) {
+      const startedAt = Date.now();
+      try {
+        return await steps(startedAt);
+      } catch (error) {
+        if (tries === TRIES || !hasShortPassed(startedAt)) throw error;
+        this.key = newKey();
+      }
+    }
   }
 
   /** A client whose inbox is open. */
@@ -139,6 +158,15 @@ export class StoreHarness {
   private async until(reached: (state: LockState) => boolean): Promise<void> {
     await until('the lease has run down', async () => reached(await this.store.inspect(this.key)), 10_000);
   }
+}
+
+function newKey(): string {
+  return `contract-${randomUUID()}`;
+}
+
+/** Whether `SHORT` has passed since a time in ms since 1970. */
+export function hasShortPassed(since: number): boolean {
+  return (Date.now() - since) * 1_000 >= SHORT_US;
 }
 
 export function expectAcquired(reply: AcquireReply | undefined): AcquiredReply {

@@ -70,19 +70,19 @@ export const successorChecks: Checks = {
   },
 
   'queues a successor during a cooldown': async (harness, client) => {
-    const { token } = expectAcquired(await harness.acquire('a#1'));
-    const successor = successorOf(client);
-    const reply = await harness.release('a#1', { token, minHoldMs: SHORT, successor });
-    assert.equal(reply.status, 'kept');
-    const coolingDown = expectQueued(reply.successor);
-    assert.deepEqual([coolingDown.token, coolingDown.queued, coolingDown.place.rejoined], [0, 1, false]);
-    assert.ok(coolingDown.remainingMs <= SHORT);
-    assert.equal(expectHeld(await harness.acquire('b#1')).queued, 1);
+    const { first, member, arrival } = await harness.withinShort(async () => {
+      const { token } = expectAcquired(await harness.acquire('a#1'));
+      const successor = successorOf(client);
+      const reply = await harness.release('a#1', { token, minHoldMs: SHORT, successor });
+      assert.equal(reply.status, 'kept');
+      const coolingDown = expectQueued(reply.successor);
+      assert.deepEqual([coolingDown.token, coolingDown.queued, coolingDown.place.rejoined], [0, 1, false]);
+      assert.ok(coolingDown.remainingMs <= SHORT);
+      assert.equal(expectHeld(await harness.acquire('b#1')).queued, 1);
+      return { first: token, member: successor.member, arrival: coolingDown.place.arrival };
+    });
     await harness.untilFree();
-    const { arrival } = coolingDown.place;
-    assert.ok(
-      expectFullLease(await harness.acquire(successor.member, { queue: { arrival } })).token >= token + SHORT_US,
-    );
+    assert.ok(expectFullLease(await harness.acquire(member, { queue: { arrival } })).token >= first + SHORT_US);
   },
 };
 
