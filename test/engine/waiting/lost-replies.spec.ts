@@ -17,7 +17,8 @@ describeWithRedisServer('Acquiring: lost and late replies', () => {
     const log = await fixture.commandLog();
     proxy.dropAnswer();
 
-    const lock = await client.acquire('order', { ttl: '1m', wait: '30s' });
+    // A resend that finds more than 1% of the lease gone renews it first. With this lease, that takes longer than the wait.
+    const lock = await client.acquire('order', { ttl: '1h', wait: '30s' });
     expect(await log.scripts()).toEqual(['acquire', 'acquire']);
     expect(await fixture.holds('order')).toEqual([expect.stringMatching(new RegExp(`/${lock.fencingToken}$`))]);
     // Redis has issued one token, not two, along with its reserved numbers.
