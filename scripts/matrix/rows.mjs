@@ -30,8 +30,9 @@ const nest10 = { ...nest('10.4.22', '10.4.9'), typescript: '5.9.3' };
 const nest11 = { ...nest('11.2.16', '11.0.13'), typescript: '5.9.3' };
 const core12 = { '@nestjs/common': '12.8.0', '@nestjs/core': '12.8.0' };
 const nest12 = { ...nest(core12['@nestjs/core'], '12.0.15'), typescript: '6.0.3' };
-const schedule10 = { '@nestjs/schedule': '4.1.2' };
-const schedule11 = { '@nestjs/schedule': '6.1.3' };
+// The manual advises version 6 for Nest 10 too. Only the row `oldest` keeps version 4, which is still supported.
+const schedule4 = { '@nestjs/schedule': '4.1.2' };
+const schedule6 = { '@nestjs/schedule': '6.1.3' };
 const schedule12 = { '@nestjs/schedule': '12.0.4' };
 const oldestNest = oldestPeers['@nestjs/core'] ?? '';
 const terminus10 = { '@nestjs/terminus': '10.3.0' };
@@ -58,7 +59,7 @@ export const appRows = [
     packages: {
       ...nest10,
       ...nest(oldestNest, nest10['@nestjs/cli']),
-      ...schedule10,
+      ...schedule4,
       ...jest,
       'sql.js': '1.13.0',
       ...oldestPeers,
@@ -70,7 +71,7 @@ export const appRows = [
     esm: false,
     runner: 'jest',
     reduced: IS_FULL_RUN,
-    packages: { ...nest10, ...schedule10, ...terminus10, ...config4, ...metricsPackages, ...ioredis5, ...jest },
+    packages: { ...nest10, ...schedule6, ...terminus10, ...config4, ...metricsPackages, ...ioredis5, ...jest },
   },
   {
     name: 'nest11-cjs',
@@ -78,14 +79,14 @@ export const appRows = [
     esm: false,
     runner: 'jest',
     reduced: true,
-    packages: { ...nest11, ...schedule11, ...terminus11, ...config4, ...metricsPackages, ...ioredis5, ...jest },
+    packages: { ...nest11, ...schedule6, ...terminus11, ...config4, ...metricsPackages, ...ioredis5, ...jest },
   },
   {
     name: 'nest11-esm',
     what: 'Nest 11, ESM, Jest, ioredis 6',
     esm: true,
     runner: 'jest',
-    packages: { ...nest11, ...schedule11, ...terminus11, ...config4, ...metricsPackages, ...ioredis6, ...jest },
+    packages: { ...nest11, ...schedule6, ...terminus11, ...config4, ...metricsPackages, ...ioredis6, ...jest },
   },
   {
     name: 'nest12-cjs',
@@ -129,7 +130,7 @@ export const newcomerRows = [
     cli: '10',
     esm: false,
     runner: 'jest',
-    schedule: '@nestjs/schedule@4',
+    schedule: '@nestjs/schedule@6',
   },
   {
     name: 'newcomer-nest11',
@@ -236,7 +237,7 @@ export const tracingRow = {
     '@sentry/nestjs': '11.21.0',
     typescript: nest11.typescript,
     ...common,
-    ...schedule11,
+    ...schedule6,
     ...ioredis5,
   },
 };
