@@ -2,8 +2,15 @@ import type { Type } from '@nestjs/common';
 import type { LockClient } from 'nestjs-redis-lock';
 import { importRecipe } from './recipe.js';
 
+export interface Deposit {
+  id: string;
+  account: number;
+  amount: number;
+}
+
 interface Consumer {
   receive(deposit: object, context: object): Promise<void>;
+  credit(deposit: Deposit): Promise<void>;
 }
 
 interface Invoices {
@@ -11,11 +18,11 @@ interface Invoices {
   work(job: unknown): Promise<void>;
 }
 
-/** Imports the RabbitMQ consumer, with `book` instead of the transaction in its `credit`. */
-export async function importConsumer(book: () => Promise<unknown>): Promise<Type<Consumer>> {
+/** Imports the RabbitMQ consumer, with `book` as the body of its `credit`. */
+export async function importConsumer(book: (deposit: Deposit) => Promise<unknown>): Promise<Type<Consumer>> {
   const recipe = await importRecipe<{ DepositsConsumer: Type<Consumer> }>('docs/queues.md', 'class DepositsConsumer', {
     given: { book },
-    replace: [/await dataSource\.transaction\(.*\}\);/s, 'await book();'],
+    replace: [/\/\/ Skip a recorded deposit.*/, 'await book(deposit);'],
   });
   return recipe.DepositsConsumer;
 }
