@@ -173,6 +173,21 @@ describeWithRedisServer('The doctor reports', () => {
     expect(findings).toContain('FAIL version: Redis 6.0.16 is too old: 6.2 or later is needed');
   });
 
+  test.each([
+    ['slave0:ip=10.0.0.1,port=7000,state=online,offset=9,lag=0\r\n', 'PASS replicas: 1 replica, in sync'],
+    [
+      'slave0:ip=10.0.0.1,port=7000,state=wait_bgsave,offset=0,lag=0,type=rdb-channel\r\n' +
+        'slave1:ip=10.0.0.1,port=7000,state=bg_transfer,offset=0,lag=0,type=main-channel\r\n',
+      'WARN replicas: A failover to 10.0.0.1:7000 (not in sync) would lose locks',
+    ],
+    ['', 'SKIP replicas: Not reported by Redis: INFO does not report the replicas'],
+  ])('no replica for other connections that INFO counts (%#)', async (lines, finding) => {
+    const info = `redis_version:8.8.0\r\nrole:master\r\nconnected_slaves:2\r\n${lines}`;
+    const { network } = await Service.before((await fixture.ownRedis(...PERSISTENT)).port, { info });
+    fixture.closeLater(() => network.close());
+    expect((await runDoctor(['--url', network.url])).all).toContain(finding);
+  });
+
   test('its findings without leaving keys behind', async () => {
     const server = await fixture.ownRedis(...PERSISTENT);
     await runDoctor(['--url', server.url]);

@@ -1,6 +1,6 @@
-import { ignoresMinReplicas } from '../../../store/redis/server/server-info.js';
+import { ignoresMinReplicas, parseReplicas, type Replica } from '../../../store/redis/server/server-info.js';
 import { count, fail, pass, warn, type Check } from '../check.js';
-import type { Server } from '../server.js';
+import { NotReportedError, type Server } from '../server.js';
 
 /** How far a replica may be behind, in seconds. Redis' own default for `min-replicas-max-lag`. */
 const MAX_LAG_S = 10;
@@ -11,22 +11,11 @@ const TURN_ON_AOF =
   `aof_base_size above 0. Only then ${SAVE}, or Redis restarts empty.`;
 const STAY_DOWN = 'Keep a server that lost its data down for the longest ttl or minHold';
 
-interface Replica {
-  readonly name: string;
-  readonly isOnline: boolean;
-  readonly lagS: number;
-}
-
 async function readReplicas(server: Server): Promise<readonly Replica[]> {
-  const connected = Number(await server.requiredInfo('replication', 'connected_slaves'));
-  const found: Replica[] = [];
-  for (let index = 0; index < connected; index++) {
-    const [, ip, port, state, lag] =
-      /ip=(.*?),port=(\d+),state=(\w+),.*lag=(\d+)/.exec((await server.info('replication', `slave${index}`)) ?? '') ??
-      [];
-    found.push({ name: `${ip}:${port}`, isOnline: state === 'online', lagS: Number(lag) });
-  }
-  return found;
+  const found = parseReplicas(String(await server.call('INFO', 'replication')));
+  if (!found || found.described.length < found.connected)
+    throw new NotReportedError('INFO does not report the replicas');
+  return found.described;
 }
 
 const persistence: Check = {
@@ -64,7 +53,7 @@ const replicas: Check = {
     const behind = all.filter(({ isOnline, lagS }) => !isOnline || lagS > MAX_LAG_S);
     if (behind.length > 0) {
       const names = behind.map(
-        ({ name, isOnline, lagS }) => `${name} (${isOnline ? `${lagS} s behind` : 'not in sync'})`,
+        ({ address, isOnline, lagS }) => `${address} (${isOnline ? `${lagS} s behind` : 'not in sync'})`,
       );
       return warn(`A failover to ${names.join(' or ')} would lose locks`, 'Check its log, its load and the network.');
     }
