@@ -8,3 +8,12 @@ export function catchRejection<T>(result: T, onError: (error: unknown) => void =
   if (typeof result === 'object' && types.isPromise(result)) result.catch(onError);
   return result;
 }
+
+/** Calls a user's function whose failure must not break a lock, such as a logger. Ignores a throw and a rejection. */
+export function safely(call: () => unknown): void {
+  try {
+    catchRejection(call());
+  } catch {
+    // There's nowhere left to report this.
+  }
+}

@@ -106,7 +106,8 @@ export class LiveFeed {
     return () => {
       if (!this.viewers.delete(viewer)) return;
       if (key !== undefined) this.openLocks.close(key);
-      if (this.viewers.size === 0) void this.stop();
+      // A custom store may fail to close the subscription.
+      if (this.viewers.size === 0) this.stop().catch(() => undefined);
     };
   }
 
