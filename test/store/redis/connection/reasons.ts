@@ -1,5 +1,5 @@
 import { expect } from '@jest/globals';
-import type { LockClientOptions, LockUnavailableError } from 'nestjs-redis-lock';
+import type { LockClient, LockClientOptions, LockUnavailableError } from 'nestjs-redis-lock';
 import { type LockFixture } from '../../../support/lock-fixture.js';
 import { rejection } from '../../../support/outcomes.js';
 import { waitFor } from '../../../support/wait-for.js';
@@ -30,6 +30,12 @@ export async function reasonsOf(
     thrown.push(error.message);
   }
   return { logged, thrown };
+}
+
+/** The error of a single attempt. Undefined if it blames no server, as when this machine has stalled meanwhile. */
+export async function blameOf(client: LockClient): Promise<Error | undefined> {
+  const error = (await rejection(client.acquire('order', { wait: 0 }))) as Error;
+  return error.message.includes('still being made') ? undefined : error;
 }
 
 /** One warning, and the reason in each error. */

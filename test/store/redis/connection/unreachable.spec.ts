@@ -12,7 +12,7 @@ import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { redisStore } from '../../contract/redis-store.js';
 import { waitFor } from '../../../support/wait-for.js';
-import { HOUSEKEEPING, reasonsOf, said, type Reasons } from './reasons.js';
+import { blameOf, HOUSEKEEPING, reasonsOf, said, type Reasons } from './reasons.js';
 
 type Connection = NonNullable<LockClientOptions['connection']>;
 
@@ -166,7 +166,7 @@ describeWithRedisServer('When Redis is unreachable, the client', () => {
     fixture.closeLater(() => waiting.forEach((socket) => socket.destroy()));
     await waitFor(() => waiting.some(({ connecting }) => !connecting));
     const client = fixture.client({ connection: server.url, commandTimeout: 300 });
-    const error = await rejection(client.acquire('order', { wait: 0 }));
+    const error = await waitFor(async () => blameOf(client));
     expect(String(error)).toContain(`Redis is unreachable (no response from 127.0.0.1:${server.port})`);
   });
 
