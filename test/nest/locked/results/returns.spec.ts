@@ -176,6 +176,12 @@ describeWithRedis('A locked method', () => {
     expect((error as Error).message).toMatch(/@Locked on Object\.x/);
   });
 
+  test('cannot be a class', () => {
+    const error = thrownBy(() => Reflect.decorate([Locked('x') as ClassDecorator], Service));
+    expect(error).toBeInstanceOf(LockArgumentError);
+    expect(error).toMatchObject({ message: '@Locked on Service: it cannot decorate a class; put it on each method.' });
+  });
+
   test('cannot be a static method, the constructor, a getter or a property', () => {
     const decorate = Locked('x') as (target: object, name: string, descriptor?: PropertyDescriptor) => void;
     for (const wrong of [
