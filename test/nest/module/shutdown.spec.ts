@@ -2,7 +2,9 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Controller, Get, Injectable, Param, Module } from '@nestjs/common';
 import { currentLock, Locked, LockLostError, LockService, LockShutdownError, type Duration } from 'nestjs-redis-lock';
 import { NestFactory } from '@nestjs/core';
+import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
 import { startRedis } from '../../../scripts/lib/servers.mjs';
 import { recordEvents, rejection } from '../../support/outcomes.js';
 import { describeWithRedis, describeWithRedisServer, newRedis } from '../../support/redis.js';
@@ -221,6 +223,14 @@ describeWithRedis('The warning about shutdown hooks', () => {
       expect(warnings[0]).toContain('app.enableShutdownHooks()');
     },
   );
+
+  test('has another remedy in a worker thread, which gets no signals', async () => {
+    const worker = new Worker(new URL('../support/app-in-worker.mjs', import.meta.url), { env: {} });
+    fixture.closeLater(async () => worker.terminate());
+    const [warning] = (await once(worker, 'message')) as [string];
+    expect(warning).toMatch(/^\[SHUTDOWN_HOOKS_OFF] .* worker thread .* app\.close\(\)/);
+    expect(warning).not.toContain('enableShutdownHooks');
+  });
 
   test('is not logged if hooks are on', async () => {
     expect(await warningsOfStart('production', true)).toEqual([]);
