@@ -16,7 +16,7 @@ const RECOVERY_MS = 2_500;
 const LOGGED_MS = 4_000;
 
 /** The default command timeout, in ms. */
-const TIMEOUT_MS = 1_000;
+export const TIMEOUT_MS = 1_000;
 
 /** Checks that finished work settles and is recorded, and that a lasting refusal is logged. */
 export class RecoveryRules {

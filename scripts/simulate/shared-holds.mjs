@@ -1,5 +1,6 @@
 import { ALONE, ENTERED, Violation } from './ledger.mjs';
 import { EVENT } from './events.mjs';
+import { shutDown } from './faults.mjs';
 
 /**
  * @typedef {import('./callers.mjs').Caller} Caller
@@ -58,7 +59,9 @@ function invite(caller, shared, text) {
   const delay = caller.random() < 0.2 ? caller.random() * 20 : 0;
   world.visit(caller.any(world.nodes), `a guest of ${name}`, async (guest) => {
     if (delay > 0) await world.sleep(delay);
-    await enter(guest, shared, guest.client.join(text, { ttl: shared.ttl }));
+    const joining = guest.client.join(text, { ttl: shared.ttl });
+    if (world.plan.aimed && !world.isOver && guest.random() < 0.05) shutDown(world, guest.node);
+    await enter(guest, shared, joining);
   });
 }
 
@@ -76,7 +79,7 @@ async function releaseWithKeep({ world, name }, lock, own, { entries }) {
   );
   const outcome = await lock.release();
   world.note(EVENT.keep, () => `${name} releases "${key}" with keep: ${outcome}`);
-  if (fencingToken < ledger.lostBelow || scheduler.now >= heldUntil) return;
+  if (ledger.mayBeLost(key, fencingToken) || scheduler.now >= heldUntil) return;
   const mayHaveJoined = entries.some((other) => other !== own && other.enteredAt > own.askedAt);
   if (outcome === 'kept' && hasJoined) {
     world.violated(new Violation('keep', `${name} keeps "${key}" locked, although somebody has joined`));

@@ -45,7 +45,8 @@ export async function shrink(library, plan, kind, most = 300) {
  * @returns {Generator<Plan>}
  */
 function* smallerThan(plan) {
-  const { ms, clients, callers, keys, operations, ttls, slow, lateGrants, clockError, aheadMs, faults } = plan;
+  const { ms, clients, callers, keys, operations, ttls, slow, lateGrants, clockError, aheadMs, faults, aimed } = plan;
+  if (aimed) for (const volleys of fewer(aimed.volleys)) yield { ...plan, aimed: { ...aimed, volleys } };
   if (faults.length > 1) yield { ...plan, faults: faults.slice(0, faults.length >> 1) };
   if (faults.length > 1) yield { ...plan, faults: faults.slice(faults.length >> 1) };
   if (ms > 100) yield { ...plan, ms: ms >> 1, faults: faults.filter(({ at }) => at < ms >> 1) };
@@ -61,4 +62,14 @@ function* smallerThan(plan) {
   if (lateGrants > 0) yield { ...plan, lateGrants: 0 };
   if (clockError > 0) yield { ...plan, clockError: 0 };
   if (aheadMs > 0) yield { ...plan, aheadMs: 0 };
+}
+
+/** Yields half of the volleys, and once they're few, all faults but one. @param {import('./aimed/plan.mjs').Volley[]} volleys */
+function* fewer(volleys) {
+  if (volleys.length > 1) yield* [volleys.slice(0, volleys.length >> 1), volleys.slice(volleys.length >> 1)];
+  if (volleys.length > 3) return;
+  for (const aim of volleys.flatMap(({ aims }) => aims)) {
+    const others = volleys.map(({ at, aims }) => ({ at, aims: aims.filter((other) => other !== aim) }));
+    yield others.filter(({ aims }) => aims.length > 0);
+  }
 }
