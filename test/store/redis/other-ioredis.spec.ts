@@ -62,6 +62,17 @@ describeWithRedisServer("The user's client, from another major version of ioredi
     expect([/evalsha/i.test(sent), /himport/i.test(sent)]).toEqual([true, false]);
   });
 
+  test('as a Cluster of ioredis 5 with stringNumbers locks keys on every master', async () => {
+    await using cluster = await startCluster({ masters: 3, replicasPerMaster: 0 });
+    const connection = new ioredis5.Cluster(cluster.seeds, {
+      lazyConnect: true,
+      redisOptions: { stringNumbers: true },
+    });
+    const client = fixture.client({ connection });
+    for (const key of ['a', 'b', 'c']) expect(await client.run(key, () => key)).toBe(key);
+    await client.close();
+  });
+
   test('as a Cluster acquires, waits and receives a grant, and stays unchanged', async () => {
     await using cluster = await startCluster({ masters: 3, replicasPerMaster: 0 });
     const own = new theirs.Cluster(cluster.seeds);
