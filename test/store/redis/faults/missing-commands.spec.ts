@@ -170,6 +170,15 @@ describeWithRedisServer('A server that lacks a command outside the scripts', () 
     },
   );
 
+  test('grants locks in another database once SELECT is granted', async () => {
+    const user = await forbidden('SELECT');
+    const client = fixture.client({ connection: { port: fixture.server.port, ...user, db: 5 } });
+    await waitFor(() => fixture.warnings.length > 0);
+    await fixture.redis.acl('SETUSER', user.username, '+select');
+    await waitFor(async () => (await client.health()).status === 'up');
+    expect(await client.run('order', () => 'served')).toBe('served');
+  });
+
   test('is named in the log, with cause and remedy, if one of five servers refuses the database and another the password', async () => {
     const wantsPassword = await fixture.ownRedis('--requirepass', 'right');
     const others = [await fixture.ownRedis(), await fixture.ownRedis(), await fixture.ownRedis()];
