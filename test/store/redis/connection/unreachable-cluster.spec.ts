@@ -77,6 +77,15 @@ describeWithRedisServer('A Cluster that grants no locks', () => {
     expect(reason).toContain("no node serves this key's slot; run redis-cli --cluster check");
   });
 
+  test(`doesn't blame "credentials" for a slot without a server if the user passes a client`, async () => {
+    const { url } = await newNode();
+    await fixture.userClient({ enableReadyCheck: false }, url).call('CLUSTER', 'ADDSLOTS', '0');
+    const connection = new Cluster([url], { lazyConnect: true });
+    const client = fixture.client({ connection, commandTimeout: 300, wait: 0 });
+    for (let call = 0; call < 5; call++)
+      expect(String(await rejection(client.acquire('order')))).not.toContain('credentials');
+  });
+
   test.each([
     ['a list', (nodes: { host: string }[]) => ({ cluster: nodes })],
     ["the user's client", (nodes: { host: string }[]) => new Cluster(nodes, { lazyConnect: true })],
