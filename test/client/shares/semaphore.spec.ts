@@ -163,6 +163,26 @@ describe('A semaphore (timing and commands)', () => {
     await fixture.expectNothingLeft();
   });
 
+  test('serves all waiters of a process that Redis dropped from the queue, rather than one every 1.5 s', async () => {
+    const client = fixture.client();
+    const mine = client.semaphore('pool', { permits: 10 });
+    const theirs = fixture.client().semaphore('pool', { permits: 10 });
+    await haveListened(async () => mine.inspect(), mine, theirs, { take: 10 });
+    const [first, rest] = [await theirs.acquire(), await theirs.acquire({ take: 9 })];
+    let served = 0;
+    const work = async (): Promise<void> => (served++, fixture.sleep(200));
+    const calls = Array.from({ length: 8 }, async () => mine.run(work, { wait: '1m' }));
+    await waitFor(async () => (await theirs.inspect()).queued === 8);
+    const blocked = fixture.block(client, 3_500);
+    await first.release();
+    await fixture.sleep(3_200);
+    await rest.release();
+    await blocked;
+    await fixture.sleep(1_600);
+    expect(served).toBe(8);
+    await Promise.all(calls);
+  });
+
   test('hands permits over to local waiters, each with its own token', async () => {
     const [mine] = twoNodes(2);
     const log = await fixture.commandLog();

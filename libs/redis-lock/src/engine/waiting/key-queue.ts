@@ -273,7 +273,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   }
 
   onRejoined(contender: Contender): void {
-    if (this.dedicated.size > 0) this.pollAll(contender);
+    if (this.dedicated.size > 0 || this.contenders.size > 1) this.pollAll(contender);
   }
 
   /** Makes all contenders poll, one after another, except for one that has just received a reply. */
