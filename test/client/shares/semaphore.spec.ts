@@ -198,6 +198,45 @@ describe('A semaphore (timing and commands)', () => {
     await fixture.expectNothingLeft();
   });
 
+  test('frees a permit whose confirmation lost its reply in an outage of some seconds', async () => {
+    const [mine, theirs] = twoNodes(1);
+    await haveListened(async () => mine.inspect(), mine, theirs);
+    const lock = await theirs.acquire();
+    const waiting = mine.acquire({ wait: '1m' });
+    await waitFor(async () => (await theirs.inspect()).queued === 1);
+    fixture.latency = 10;
+    await lock.release();
+    // The confirmation has run, and its reply is under way.
+    await fixture.sleep(7);
+    const restart = fixture.stopServers();
+    await fixture.sleep(4_000);
+    restart();
+    const restartedAt = fixture.now;
+    const next = await waiting;
+    expect(fixture.now - restartedAt).toBeLessThan(3_000);
+    await next.release();
+  });
+
+  test('frees a permit whose caller aborted during its confirmation, just before an outage', async () => {
+    const [mine, theirs] = twoNodes(1);
+    await haveListened(async () => mine.inspect(), mine, theirs);
+    const lock = await theirs.acquire();
+    const controller = new AbortController();
+    const waiting = rejection(mine.acquire({ wait: '1m', signal: controller.signal }));
+    await waitFor(async () => (await theirs.inspect()).queued === 1);
+    fixture.latency = 100;
+    await lock.release();
+    // The confirmation's reply arrives, but the command with which its member leaves doesn't.
+    await fixture.sleep(80);
+    controller.abort();
+    await fixture.sleep(35);
+    const restart = fixture.stopServers();
+    await fixture.sleep(4_000);
+    restart();
+    expect(await waiting).toMatchObject({ code: 'LOCK_ABORTED' });
+    await (await theirs.acquire({ wait: '5s' })).release();
+  });
+
   test('shows who holds permits', async () => {
     const [semaphore] = twoNodes(4);
     const lock = await semaphore.acquire({ take: 3, ttl: MINUTE });

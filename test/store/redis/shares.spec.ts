@@ -54,6 +54,14 @@ describeWithRedis('A lock with shares in Redis', () => {
       expect(await fixture.redis.pttl(membersKey())).toBeGreaterThan(9 * MINUTE);
     });
 
+    test('include a holder again whose renewals have outlasted them', async () => {
+      const { token } = await fixture.acquireOrQueue('a#1', { share: READER });
+      await fixture.redis.del(membersKey());
+      expect(await fixture.acquireOrQueue('a#1', { share: READER })).toMatchObject({ status: 'acquired', token });
+      await fixture.redis.del(membersKey());
+      expect(await fixture.leave('a#1', { share: READER })).toBe('released');
+    });
+
     test('no longer include a waiter that has given up', async () => {
       await lineUp('a#1', 'b#1', 'c#1');
       await fixture.leave('c#1', { share: ONLY_PERMIT });

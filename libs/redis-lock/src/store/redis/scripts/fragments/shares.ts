@@ -60,18 +60,24 @@ local function settle()
     local isOurs = not field or (string.find(field, '${BEFORE_NUMBER}%d+$') and redis.call('PTTL', KEYS[members]) ~= -1)
     if not isOurs then error('${FOREIGN} KEYS[members]') end
   end
+  local names
   local first = used and redis.call('ZRANGE', KEYS[lock], 0, 0)[1]
   if first then
     ownerOf(first)
   else
     used = 0
-    local names = redis.call('ZRANGE', KEYS[lock], 0, -1)
+    names = redis.call('ZRANGE', KEYS[lock], 0, -1)
     if not names[1] then return end
     for _, name in ipairs(names) do used = used + (ownerOf(name) and permitsOf(name)) end
   end
   local left = redis.call('PTTL', KEYS[lock])
   if left == -1 then error('${FOREIGN} KEYS[lock]') end
   if not keepAlive(left) then used = 0 end
+  if names then
+    -- Renewals don't extend the members hash, so holders can outlive it. A full server may refuse to restore them.
+    for _, name in ipairs(names) do redis.pcall('HSET', KEYS[members], ownerOf(name), name) end
+    redis.call('PEXPIRE', KEYS[members], math.max(left, ${QUEUE_MS}))
+  end
   local ended = redis.call('ZRANGE', KEYS[lock], '-inf', nowMs + ${UNCONFIRMED}, 'BYSCORE', 'WITHSCORES')
   local dead
   for i = 1, #ended, 2 do
