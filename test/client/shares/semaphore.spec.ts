@@ -271,6 +271,18 @@ describe('A semaphore (timing and commands)', () => {
     await fixture.expectNothingLeft();
   });
 
+  test('gives a full lease to a nested call that waited for its turn until its caller had ended', async () => {
+    const [semaphore] = twoNodes(2);
+    const options = { ttl: '5s', renew: false, wait: '10s' } as const;
+    const { late } = await semaphore.run(async () => {
+      void semaphore.run(async () => fixture.sleep(4_000), options);
+      const second = semaphore.run(({ remaining }) => remaining, options);
+      await fixture.sleep(10);
+      return { late: second };
+    }, options);
+    expectBetween(await late, 4_900, 5_000);
+  });
+
   test('keeps a permit in its cooldown for minHold', async () => {
     const [semaphore] = twoNodes(1);
     const lock = await semaphore.acquire({ minHold: 2_000 });

@@ -95,18 +95,18 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     return this.admission.exclusive ? undefined : (this.contenderOf(request)?.unreachable ?? this.oldest?.unreachable);
   }
 
-  /** Queues a request. Its `outcome` receives the result. */
-  add(request: LockRequest): void {
+  /** Queues a request. Its `outcome` receives the result. `at` is the current time. */
+  add(request: LockRequest, at: Moment): void {
     if (this.isFull && isQueuing(request.settings)) request.markWaiting(this.oldest?.heldReply?.holder);
     else if (this.admission.share) request.undecidedEntry = (this.undecided ??= new LinkedList()).add(request);
     if (needsDedicatedContender(request.settings)) {
       const contender = new DedicatedContender(this.deps, this, request);
       contender.listEntry = this.dedicated.add(contender);
       request.contender = contender;
-      runOutsideContext(() => contender.sendAttempt(request.started));
+      runOutsideContext(() => contender.sendAttempt(at));
     } else {
       request.listEntry = this.requests.add(request);
-      this.adjustContenders(request.started);
+      this.adjustContenders(at);
       const { exclusive } = this.admission;
       // Only requests beyond the number of contenders are sure to wait. The others have an attempt in flight.
       const isBehind = !this.admission.share && this.requests.size > this.contenders.size;
