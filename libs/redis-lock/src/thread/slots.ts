@@ -101,9 +101,11 @@ export class Slot {
 
   /** Called by the owner when the lease has ended. Returns whether the slot can be reused at once. */
   release(): boolean {
-    if (this.change(RENEWING, RELEASED)) return false;
-    Atomics.store(this.fields, STATE, FREE);
-    return true;
+    // The standby thread may claim or settle the slot between these two steps.
+    for (;;) {
+      const state = Atomics.load(this.fields, STATE);
+      if (this.change(state, state === RENEWING ? RELEASED : FREE)) return state !== RENEWING;
+    }
   }
 
   /** Called by the standby thread before it renews the lease. Returns undefined if the slot holds none. */
