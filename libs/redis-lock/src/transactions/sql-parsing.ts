@@ -16,10 +16,11 @@ const OTHER: Statement = { kind: 'other' };
 
 const FIRST_WORD = /^(?:[\s(]|\/\*[^*]*\*+(?:[^*/][^*]*\*+)*\/|--[^\n]*\n)*([a-z]+)/i;
 /** Not the `BEGIN` of a block of statements. */
-const BEGIN = /^\s*(?:;|$|work|tran|isolation|read|deferred|immediate|exclusive)/i;
+const BEGIN = /^\s*(?:;|$|\/\*[^*]*\*\/[\s;]*$|work|tran|isolation|read|deferred|immediate|exclusive)/i;
 const LEVEL = /isolation\s+level\s+(serializable|\w+\s+\w+)/i;
-/** SQL Server writes `SAVE TRANSACTION a` and `ROLLBACK TRANSACTION a`. */
-const SAVEPOINT_NAME = /^(?:\s+(?:work|transaction|to|savepoint)\b)*\s*["`]?(\w*)/i;
+/** The words of a `ROLLBACK` that name no savepoint. SQL Server writes `ROLLBACK TRANSACTION a`. */
+const ROLLBACK_WORDS =
+  /^(?:\s+(?:work|transaction)\b)?(?:\s+to\b(?:\s+savepoint\b)?|\s+(?:and|(?:no\s+)?release)\b.*)?/is;
 
 /** Classifies a statement by how it begins. */
 export function classify(sql: string): Statement {
@@ -45,12 +46,13 @@ function parse(sql: string): Statement {
       return COMMIT;
     case 'rollback':
     case 'abort': {
-      const name = savepointIn(rest);
+      const name = firstName(rest.replace(ROLLBACK_WORDS, ''));
       return name ? { kind: 'rollbackTo', name } : { kind: 'rollback' };
     }
     case 'save':
+      return { kind: 'savepoint', name: firstName(rest.replace(ROLLBACK_WORDS, '')) };
     case 'savepoint':
-      return { kind: 'savepoint', name: savepointIn(rest) };
+      return { kind: 'savepoint', name: firstName(rest) };
     case 'set':
       if (/\bautocommit\s*=\s*(?:0|off|false)\b/i.test(rest)) return START;
       if (!/isolation/i.test(rest)) return SETTING;
@@ -120,7 +122,8 @@ function levelIn(sql: string): string | undefined {
   return level && normalizeLevel(level);
 }
 
-function savepointIn(sql: string): string {
-  const name = SAVEPOINT_NAME.exec(sql.replace(/\s+(?:and\s+(?:no\s+)?chain|(?:no\s+)?release)\b.*/is, ''))?.[1];
-  return name?.toLowerCase() ?? '';
+const FIRST_NAME = new RegExp(`^${IDENTIFIER}`);
+
+function firstName(sql: string): string {
+  return unquote(FIRST_NAME.exec(sql.trim())?.[0] ?? '');
 }
