@@ -76,3 +76,7 @@ test('finds the tables and the compared columns of a read', () => {
     ['id', 'login'],
   ]);
 });
+
+test('ends a name at the next opening bracket, so that a text full of them takes linear time', () => {
+  expect(readTables(`SELECT n FROM [stock] WHERE note = '${'from ['.repeat(3)}from ' || tags[1]`)).toEqual(['stock']);
+});

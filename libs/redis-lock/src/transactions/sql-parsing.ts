@@ -82,7 +82,7 @@ export function effectOf(sql: string, isSelect: boolean): Effect {
   return isSelect ? (isPlainRead(sql) ? 'read' : 'query') : 'write';
 }
 
-const IDENTIFIER = String.raw`(?:"[^"]+"|\x60[^\x60]+\x60|\[[^\]]+\]|[\w$\x80-\uffff]+)`;
+const IDENTIFIER = String.raw`(?:"[^"]+"|\x60[^\x60]+\x60|\[[^[\]]+\]|[\w$\x80-\uffff]+)`;
 const NAME = String.raw`(?:${IDENTIFIER}\.+)*(${IDENTIFIER})`;
 const WRITTEN = new RegExp(
   String.raw`^(?:\s|/\*[^*]*\*+(?:[^*/][^*]*\*+)*/|--[^\n]*\n)*(?:with\b[^]*?[()]\s*)?(?:insert|replace|merge|update|delete)\s+(?:(?:ignore|into|from|only)\s+)*${NAME}`,
