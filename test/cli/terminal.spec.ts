@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { LockFixture } from '../support/lock-fixture.js';
+import { waitFor } from '../support/wait-for.js';
 import { describeWithTerminal, Terminal } from './support/terminal.js';
 
 const SHOW_CURSOR = '\x1b[?25h\x1b[?1049l';
@@ -79,6 +80,21 @@ describeWithTerminal('In a terminal', () => {
     terminal.type('y\n');
     expect(await terminal.exit()).toBe(1);
     expect(await fixture.holds('order:7')).toEqual([expect.stringContaining(String(next.fencingToken))]);
+  });
+
+  test('release --member leaves the lock to a waiter that acquired it during the prompt', async () => {
+    const client = fixture.client();
+    const first = await client.acquire('order:7');
+    const waiting = fixture.client().acquire('order:7', { wait: '1m' });
+    await waitFor(async () => (await client.inspect('order:7')).waiting === 1);
+    const { waiters } = await client.inspect('order:7');
+    const terminal = run(['release', 'order:7', '--member', waiters[0]?.member ?? '']);
+    await terminal.shows(/Take order:7 away from /);
+    await first.release();
+    const second = await waiting;
+    terminal.type('y\n');
+    expect(await terminal.exit()).toBe(1);
+    expect(await fixture.holds('order:7')).toEqual([expect.stringContaining(String(second.fencingToken))]);
   });
 
   test('inspect never shortens a member, which release --member needs', async () => {

@@ -9,7 +9,9 @@ import { Test } from '@nestjs/testing';
 import { RedisLockModule } from 'nestjs-redis-lock';
 import { NestFixture, PLATFORMS, type ServerSetup } from '../nest/support/nest-fixture.js';
 import type { TestResponse, TestServer } from '../nest/support/test-server.js';
+import { rejection } from '../support/outcomes.js';
 import { describeWithRedis } from '../support/redis.js';
+import { waitFor } from '../support/wait-for.js';
 import { ADMIN, AdminGuard, dashboard } from './support/dashboard-app.js';
 import { PageStream } from './support/page-stream.js';
 
@@ -168,6 +170,26 @@ describeWithRedis('The dashboard over HTTP', () => {
     const forced = once(server.locks.events, 'forced');
     await server.post('/locks', release('order:7'), { ...SAME_ORIGIN, 'x-user': 'ada' });
     expect(await forced).toEqual([expect.objectContaining({ key: 'order:7', by: 'ada' })]);
+  });
+
+  test('removes a waiter, but leaves it the lock if it has acquired that in the meantime', async () => {
+    const server = await fixture.server({ imports: [dashboard({ actions: true })] });
+    const first = await fixture.lockElsewhere('order:7');
+    const nextWaiter = async (): Promise<object> => {
+      await waitFor(async () => (await server.locks.inspect('order:7')).waiting === 1);
+      const { waiters } = await server.locks.inspect('order:7');
+      return { ...release('order:7'), member: waiters[0]?.member, isWaiter: true };
+    };
+    const removed = rejection(server.locks.acquire('order:7', { wait: '1m' }));
+    await server.post('/locks', await nextWaiter(), SAME_ORIGIN);
+    expect(await removed).toMatchObject({ code: 'LOCK_BUSY' });
+
+    const waiting = server.locks.acquire('order:7', { wait: '1m' });
+    const removal = await nextWaiter();
+    await first.release();
+    await using second = await waiting;
+    const { text } = await server.post('/locks', removal, SAME_ORIGIN);
+    expect([JSON.parse(text), second.held]).toEqual([{ released: [], removed: [] }, true]);
   });
 
   test('does not appear in Swagger documents', async () => {

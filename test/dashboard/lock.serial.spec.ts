@@ -112,6 +112,21 @@ describeWithRedis('The page of one lock', () => {
       expect(await fixture.isLocked('order:7')).toBe(true);
     });
 
+    test('leaves the lock to a waiter that acquired it while the dialog was open', async () => {
+      const { url, locks } = await start();
+      const first = await fixture.lockElsewhere('order:7');
+      const waiting = locks.acquire('order:7', { wait: '1m' });
+      const page = await openLocks(browser, url + ORDER);
+      await page.getByRole('button', { name: /^Remove .* from the queue$/ }).click();
+      await first.release();
+      await using second = await waiting;
+      await page.getByRole('dialog').getByRole('button', { name: 'Remove from the queue' }).click();
+      expect(await textOf(page.locator('.outcome', { hasText: /./ }))).toMatch(
+        /^Nothing has changed: .* was no longer waiting\.$/,
+      );
+      expect(second.held).toBe(true);
+    });
+
     test('says in the dialog why nothing was released', async () => {
       const { url } = await start();
       await lockOnHost(fixture, 'order:7');

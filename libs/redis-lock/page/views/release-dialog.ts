@@ -19,10 +19,11 @@ export function confirmRelease({ key, member, holds }: Target, redraw: () => voi
   const name = processName(member);
   const consequences = [...words.consequences, ...(key.startsWith('scheduler:') ? [words.ofTask] : [])];
   const act = async (): Promise<string> => {
-    const { released, removed } = await release({ action: 'release', key, member: member.member });
+    const { released, removed } = await release({ action: 'release', key, member: member.member, isWaiter: !holds });
     const [taken] = released;
     if (taken) return taken.told ? words.notified(name) : words.notNotified(name);
-    return removed.length > 0 ? words.removed(name) : words.nothing(name);
+    if (removed.length > 0) return words.removed(name);
+    return holds ? words.nothing(name) : words.notWaiting(name);
   };
   openDialog(
     {

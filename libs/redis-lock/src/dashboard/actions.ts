@@ -6,6 +6,8 @@ export interface ReleaseRequest {
   readonly key: string;
   /** Removes only this holder or waiter. A caller that has acquired the lock in the meantime keeps it. */
   readonly member?: string;
+  /** Whether the page showed the member as a waiter. If it holds the lock by now, nothing is changed. */
+  readonly isWaiter?: boolean;
 }
 
 /** The response to a {@link ReleaseRequest}. */

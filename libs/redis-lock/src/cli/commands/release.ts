@@ -59,12 +59,17 @@ export function addRelease(program: Command): void {
         const seen = lock.holders.map((holder) => holder.member);
         const isHeld = async (): Promise<boolean> => seen.length > 0 || (await client.inspect(key)).holders.length > 0;
         const members = !yes && member === undefined && (await isHeld()) ? seen : [member];
+        const hasChanged = `Nothing was released: ${printable(key)} has changed in the meantime.`;
+        // A waiter keeps its member when it gets the lock.
+        const wasWaiter = !yes && member !== undefined && !seen.includes(member);
+        if (wasWaiter && (await client.inspect(key)).holders.some((holder) => holder.member === member))
+          return unchanged(hasChanged);
         // Only the event tells that a cooldown or a hand-off was ended.
         let isChanged = false;
         client.events.on('forced', () => (isChanged = true));
         const all: ForcedRelease[] = [];
         for (const each of members) all.push(await client.forceRelease(key, { by, member: each }));
-        if (!isChanged) return unchanged(`Nothing was released: ${printable(key)} has changed in the meantime.`);
+        if (!isChanged) return unchanged(hasChanged);
         const forced = { released: all.flatMap((one) => one.released), removed: all.flatMap((one) => one.removed) };
         // The release has succeeded, even if the next holder can't be looked up.
         const now = output.isJson ? undefined : await client.inspect(key).catch(() => undefined);

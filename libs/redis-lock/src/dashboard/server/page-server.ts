@@ -135,8 +135,12 @@ export class PageServer {
     return response;
   }
 
-  private async release({ key, member }: ReleaseRequest, by: string): Promise<ReleaseResponse> {
-    const { released, removed } = await this.options.client.forceRelease(key, { by, ...(member && { member }) });
+  private async release({ key, member, isWaiter }: ReleaseRequest, by: string): Promise<ReleaseResponse> {
+    const { client } = this.options;
+    // A waiter keeps its member when it gets the lock, which it may have done while the dialog was open.
+    if (isWaiter && (await client.inspect(key)).holders.some((holder) => holder.member === member))
+      return { released: [], removed: [] };
+    const { released, removed } = await client.forceRelease(key, { by, ...(member && { member }) });
     return { released: released.map(({ member: holder, told }) => ({ member: holder, told })), removed };
   }
 

@@ -44,10 +44,11 @@ export async function readAction(request: IncomingMessage, parsed: unknown): Pro
     throw new HttpError(415, 'The body must be JSON.');
   }
   const body = (parsed ?? (await readJson(request)) ?? {}) as Readonly<Record<string, unknown>>;
-  const { action, key, member, task, tick, until } = body;
+  const { action, key, member, isWaiter, task, tick, until } = body;
   switch (action) {
     case 'release':
-      if (typeof key === 'string' && isOptionalText(member)) return { action, key, ...(member && { member }) };
+      if (typeof key === 'string' && isOptionalText(member))
+        return { action, key, ...(member && { member, isWaiter: isWaiter === true }) };
       throw new HttpError(400, 'The body must have "key" and optionally "member", as strings.');
     case 'run':
       if (typeof task === 'string' && (tick === undefined || typeof tick === 'number')) return { action, task, tick };
