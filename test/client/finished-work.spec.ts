@@ -1,6 +1,7 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { LockUnavailableError, MemoryLockStore } from 'nestjs-redis-lock/core';
 import { expectBetween } from '../support/bounds.js';
+import { internalsOf } from '../support/internals.js';
 import { recordEvents, rejection, timed } from '../support/outcomes.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
 import { knownProblems, reasonsOf } from './health/until-health.js';
@@ -95,6 +96,47 @@ describe('A plain task whose lock was taken during its work', () => {
   test('still throws LockLostError', async () => {
     const run = fixture.client().guard('report', async () => fixture.redis.del(fixture.redisKey('scheduler:report')));
     expect(await rejection(run())).toMatchObject({ code: 'LOCK_LOST', reason: 'taken' });
+  });
+});
+
+describe('A plain task with a short lease, whose start is recorded while Redis stalls,', () => {
+  const fixture = VirtualFixture.use();
+
+  test('keeps the record of its end, and is not reported as abandoned', async () => {
+    const locks = fixture.client();
+    const run = locks.guard('report', () => 'done', { ttl: '3s', minHold: 0 });
+    await run();
+    const answers = internalsOf(locks).deps.store.answers!;
+    const keep = answers.keep.bind(answers);
+    jest.spyOn(answers, 'keep').mockImplementationOnce(async (command) => {
+      fixture.stallServers(2_500);
+      return keep(command);
+    });
+    expect(await run()).toBe('done');
+    await run();
+    expect(logged(fixture, 'TASK_ABANDONED')).toEqual([]);
+  });
+});
+
+describe('A plain task whose earlier run has outlasted its lock', () => {
+  const fixture = VirtualFixture.use();
+
+  test('records its start after a short outage, even if that run ends meanwhile', async () => {
+    const locks = fixture.client();
+    const run = locks.guard('report', async () => fixture.sleep(10_000), { maxHold: '5s', minHold: 0 });
+    const first = rejection(run());
+    await fixture.sleep(9_900);
+    const answers = internalsOf(locks).deps.store.answers!;
+    const keep = answers.keep.bind(answers);
+    jest.spyOn(answers, 'keep').mockImplementationOnce(async (command) => {
+      void fixture.sleep(900).then(fixture.stopServers());
+      return keep(command);
+    });
+    const second = rejection(run());
+    await fixture.sleep(3_000);
+    const record = await answers.read('scheduler:report');
+    await Promise.all([first, second]);
+    expect(JSON.parse(record ?? '{}').runs).toHaveLength(2);
   });
 });
 

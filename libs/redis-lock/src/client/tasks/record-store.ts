@@ -1,6 +1,6 @@
 import type { LockSettings } from '../../engine/model/settings.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
-import type { Hold } from '../../engine/holding/hold.js';
+import type { Hold, Lease } from '../../engine/holding/hold.js';
 import { isRetryable } from '../../engine/commands/retries.js';
 import { now } from '../../shared/clock.js';
 import { RETENTION } from '../../shared/duration.js';
@@ -46,6 +46,8 @@ export class TaskRecordStore {
    * Whether the last {@link tryWrite} failed and the store may never accept a record. The task then runs without one.
    */
   private isRefused = false;
+  /** The only command of each lease that {@link tryWrite} may resend. An earlier one would overwrite a newer record. */
+  private readonly resendable = new WeakMap<Lease, object>();
 
   constructor(
     private readonly locks: LockRunner,
@@ -81,6 +83,7 @@ export class TaskRecordStore {
     isOptional: boolean,
   ): Promise<WriteOutcome | undefined> {
     const { engine, warnings, deps } = this.locks;
+    this.resendable.delete(lock.hold.lease);
     if (deps.store.answers && !this.isRefused)
       return recordFinishedWork(engine, warnings, { ...toWrite(lock, record, neededMs), isOptional });
     await this.tryWrite(lock, record, neededMs);
@@ -94,7 +97,8 @@ export class TaskRecordStore {
     const keepMs = retentionFor(neededMs);
     if (!answers) return this.writeHistory(hold, record, keepMs);
     const command = { key, member: hold.lease.member, token: hold.lease.token, answer: JSON.stringify(record), keepMs };
-    const writing = engine.send(key, async () => answers.keep(command));
+    this.resendable.set(hold.lease, command);
+    const writing = engine.send(key, async () => this.resendable.get(hold.lease) === command && answers.keep(command));
     // A run must not lose its lock because this write is slow.
     const late = (): Error => new LockUnavailableError(key, 'the record was not written in time');
     const written = withTimeout(writing, Math.min(remainingMs / 2, 3 * deps.settings.commandTimeoutMs), late);
