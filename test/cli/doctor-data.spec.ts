@@ -92,11 +92,24 @@ describeWithRedisServer('In the stored data, the doctor reports', () => {
     expect((await cli(['doctor', '--url', server.url])).stdout).toContain('PEXPIRE them with your longest ttl');
   });
 
-  test('a held lock that has no expiry', async () => {
-    const findings = await withData(async (redis) =>
-      redis.hset('lock:{order:7}', 'app-1-ab#1/1797534070370000', '1797534100370'),
-    );
-    expect(findings).toEqual(['FAIL endless locks: No expiry, so they can never be acquired: lock:{order:7}']);
+  test('held locks of every kind that have no expiry', async () => {
+    const server = await fixture.ownRedis(...PERSISTENT);
+    // With the highest pid of Linux, the name of a hold is long on every host.
+    const { pid } = process;
+    Object.defineProperty(process, 'pid', { value: 4_194_303 });
+    const locks = fixture.client({ connection: server.url, prefix: 'lock', ttl: '10m' });
+    Object.defineProperty(process, 'pid', { value: pid });
+    await locks.acquire('order:7');
+    await locks.semaphore('pool', { permits: 2 }).acquire();
+    await locks.readWrite('catalogue').read.acquire();
+    const redis = newRedis(server.url);
+    fixture.closeLater(() => redis.disconnect());
+    expect(await redis.hkeys('lock:{order:7}')).toEqual([expect.stringContaining('-4194303-')]);
+    const names = ['lock:{catalogue}', 'lock:{order:7}', 'lock:{pool}'];
+    for (const name of names) await redis.persist(name);
+    const findings = withoutLatencyWarnings((await runDoctor(['--url', server.url])).findings);
+    expect(findings).toEqual([expect.stringMatching(/^FAIL endless locks: /)]);
+    expect(findings[0]?.match(/lock:\{.*?\}/g)?.sort()).toEqual(names);
   });
 
   test('a waiter that is not subscribed', async () => {

@@ -50,7 +50,7 @@ end
 local found = {}
 for index, key in ipairs(KEYS) do
   local kind, field, isOurs = find(key)
-  found[index] = {kind, string.sub(field, 1, 60), redis.call('PTTL', key), isOurs and 1 or 0}
+  found[index] = {kind, isHold(field) and field or string.sub(field, 1, 60), redis.call('PTTL', key), isOurs and 1 or 0}
 end
 return found
 `,
