@@ -1,5 +1,5 @@
-import { describe, expect, test } from '@jest/globals';
-import type { RedisOptions } from 'ioredis';
+import { describe, expect, jest, test } from '@jest/globals';
+import { Redis, type RedisOptions } from 'ioredis';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 import { parseStartupNodes } from './cluster-nodes.js';
 import { openCluster, openRedis, type RedisServerSource } from './open-connection.js';
@@ -31,6 +31,7 @@ describe('The URL of a server', () => {
     ['redis://redis.internal/shop', 'not a database number'],
     ['redis://:hunter2#@redis.internal', 'write / ? # @ % as %2F'],
     ['redis://:hunter2%@redis.internal', 'cannot be parsed'],
+    ['redis://locks%:12hunter2@redis.internal', 'cannot be parsed'],
     ['redis://redis.internal?ssl=true', 'Start it with rediss://'],
     [{ url: 'redis://:hunter2@redis.internal' }, 'Pass a URL directly as "connection"'],
     [{ host: 'rediss://:hunter2@redis.internal' }, 'Pass a URL directly as "connection"'],
@@ -39,6 +40,20 @@ describe('The URL of a server', () => {
     const message = refusal(() => openRedis(source as RedisServerSource, 1_000));
     expect(message).toContain(what);
     expect(message).not.toContain('hunter2');
+  });
+
+  test('is parsed without connecting, even with an empty "lazyConnect"', () => {
+    const connect = jest.spyOn(Redis.prototype, 'connect').mockResolvedValue();
+    parseRedisUrl('redis://redis.invalid?lazyConnect=');
+    const { length } = connect.mock.calls;
+    connect.mockRestore();
+    expect(length).toBe(0);
+  });
+
+  test('has no part of an unescaped password in its warning', () => {
+    const warnings: string[] = [];
+    parseRedisUrl('redis://locks:?hunter2=x@redis.invalid', (what) => warnings.push(what));
+    expect(warnings).toEqual([expect.not.stringContaining('hunter2')]);
   });
 });
 

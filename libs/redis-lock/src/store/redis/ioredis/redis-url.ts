@@ -45,14 +45,18 @@ function withKnownQuery(url: string, warn: Warn): string {
   if (start < 0) return url;
   const known = optionNames();
   const kept = new URLSearchParams();
+  const hasAt = url.includes('@', start);
   for (const [name, value] of new URLSearchParams(url.slice(start))) {
     if (name.includes('@')) throw malformedUrlError('has a "?" before its "@"');
     if (name === 'sentinels') throw invalidValueError(name, 'set in ioredis options, not in a URL');
     const repeatsScheme = name === 'ssl' && flagFromText(value) === url.startsWith('rediss:');
+    // An empty `lazyConnect` would make the client that only parses the URL connect.
+    if (name === 'lazyConnect') continue;
     if (known.includes(name)) kept.append(name, value);
     else if (!repeatsScheme) {
-      // A name without a value may be the rest of a password that contains "&".
-      const which = value === '' ? 'without a value' : `"${name}"`;
+      // A name without a value may be the rest of a password that contains "&", and one before an "@" a part of it.
+      const shown = hasAt ? 'in a query string with an "@"' : `"${name}"`;
+      const which = value === '' ? 'without a value' : shown;
       warn(`the URL has an unknown parameter ${which}, which is ignored. Correct its spelling, or remove it.`);
     }
   }
@@ -75,7 +79,7 @@ function enablesSsl([name, value]: [string, string]): boolean {
 function parse(url: string): URL {
   try {
     const parsed = new URL(url);
-    decodeURIComponent(parsed.username + parsed.password);
+    decodeURIComponent(`${parsed.username}:${parsed.password}`);
     return parsed;
   } catch {
     // The original error contains the password.
