@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockOptions } from 'nestjs-redis-lock';
 import { GRANT_CONFIRM_MS, POLL_CAP_MS } from 'nestjs-redis-lock/store';
+import { QUEUE_MS } from '../../../libs/redis-lock/src/store/redis/scripts/fragments/queue.js';
 import { expectBetween } from '../../support/bounds.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { MemoryFixture, outcomeOf } from '../../support/memory-fixture.js';
@@ -76,6 +77,19 @@ describe('Queue: fair: true, on virtual time', () => {
     expect(served).toEqual(Array.from({ length: 20 }, (_, n) => n));
     expect(await callsOf(fixture, 'publish')).toBe(20);
     await fixture.expectNothingLeft();
+  });
+
+  test('keeps a caller in the queue however long it waits, so that a single attempt never overtakes it', async () => {
+    const [holder, client] = [fixture.client(), fixture.client()];
+    const first = await holder.acquire('order');
+    const waiting = client.acquire('order', FAIR);
+    await untilQueued(fixture, 'order', 1);
+    // A queue expires this long after its last poll.
+    await fixture.sleep(QUEUE_MS + 20);
+    await first.release();
+    const overtaker = await holder.tryRun('order', () => 'ran');
+    await (await waiting).release();
+    expect(overtaker).toEqual({ ran: false, reason: 'busy' });
   });
 
   test('refuses the next caller once maxWaiters callers are queued', async () => {

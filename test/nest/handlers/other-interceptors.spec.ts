@@ -188,6 +188,23 @@ describeWithRedis('A lock beside another interceptor', () => {
       await fixture.expectNothingLocked();
     });
 
+    test('a retry after a timeout runs although the first attempt then fails', async () => {
+      const [timeout, work] = [new Subject<void>(), new Work()];
+      const again: Intercept = (next) => failOn(timeout, next.handle()).pipe(retry(1));
+      const { send } = await serve(arrange(LockedHandler(KEY), place, again), async () => {
+        const result = await work.run();
+        if (work.calls === 1) throw new NotFoundException();
+        return result;
+      });
+      const response = send();
+      await waitFor(() => work.calls === 1);
+      timeout.next();
+      expect([await fixture.lockedKeys(), work.calls]).toEqual([[KEY], 1]);
+      work.leave.resolve();
+      expect(await response).toMatchObject({ status: 201, text: 'done' });
+      await fixture.expectNothingLocked();
+    });
+
     test.each<[string, number, Intercept]>([
       ['a cached value', 201, () => of('cached')],
       ['no value', 500, () => EMPTY],

@@ -84,8 +84,24 @@ describeWithRedis('A plain lock in Redis', () => {
       expect(await fixture.holds('k')).toEqual([expect.stringMatching(/^a#1\//)]);
     });
 
+    test('lasts as long as its longest lease when a shorter one is renewed', async () => {
+      const token = await fixture.acquire('m#1', { leaseMs: 10 * MINUTE });
+      await join('joiner#1', token);
+      expect(await fixture.renew(token, 2 * MINUTE, { member: 'joiner#1' })).toBe('renewed');
+      expect(await fixture.lease('k')).toBeGreaterThan(9 * MINUTE);
+    });
+
     test('is not handed off by a holder whose lease has ended', async () => {
       expect(await handOff('joiner#1', await holdWithExpiredJoiner())).toBe(false);
+    });
+
+    test('stays handed off when an earlier holder is force-released', async () => {
+      const token = await fixture.acquire();
+      await join('joiner#1', token);
+      await handOff('joiner#1', token);
+      await fixture.store.admin.force({ key: 'k', member: 'm#1', by: 'operator' });
+      expect(await join('receiver#1', token)).toMatchObject({ status: 'renewed' });
+      expect(await fixture.holders()).toEqual(['receiver#1']);
     });
 
     test('no longer shows as handed off when the hand-off has expired', async () => {
