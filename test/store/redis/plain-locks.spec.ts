@@ -95,6 +95,11 @@ describeWithRedis('A plain lock in Redis', () => {
       expect(await handOff('joiner#1', await holdWithExpiredJoiner())).toBe(false);
     });
 
+    test('stores no result for a holder whose lease has ended', async () => {
+      const result = { key: 'k', member: 'joiner#1', token: await holdWithExpiredJoiner(), answer: '1' };
+      expect(await fixture.store.answers.keep({ ...result, keepMs: MINUTE })).toBe(false);
+    });
+
     test('stays handed off when an earlier holder is force-released', async () => {
       const token = await fixture.acquire();
       await join('joiner#1', token);

@@ -1,4 +1,4 @@
-import { UNTIL_FIELD } from '../../layout.js';
+import { HOLDS_FIELD, UNTIL_FIELD } from '../../layout.js';
 import { CLOCK } from './fragments/clock.js';
 import { defineScript, lua } from './script.js';
 
@@ -12,8 +12,9 @@ export const storeResultScript = defineScript<readonly [owner: string, answer: s
   'store-result',
   ['lock', 'answer'],
   lua`${CLOCK}
-local held, voidAt = unpack(redis.call('HMGET', KEYS[lock], ARGV[1], '${UNTIL_FIELD}'))
+local held, voidAt, holds = unpack(redis.call('HMGET', KEYS[lock], ARGV[1], '${UNTIL_FIELD}', '${HOLDS_FIELD}'))
 if not held or (voidAt and now >= voidAt * 1000) then return 0 end
+if holds and tonumber(held) <= now / 1000 then return 0 end
 -- This changes nothing, but a server that is out of memory lets a script continue once it has written.
 redis.pcall('HDEL', KEYS[lock], '')
 redis.call('SET', KEYS[answer], ARGV[2], 'PX', ARGV[3])
