@@ -14,13 +14,25 @@ const SETTING: Statement = { kind: 'setting' };
 const SELECT: Statement = { kind: 'select' };
 const OTHER: Statement = { kind: 'other' };
 
-const FIRST_WORD = /^(?:[\s(]|\/\*[^*]*\*+(?:[^*/][^*]*\*+)*\/|--[^\n]*\n)*([a-z]+)/i;
+/** What may stand between two words: white space or a comment. */
+const GAP = String.raw`(?:\s|/\*[^*]*\*+(?:[^*/][^*]*\*+)*/|--[^\n]*(?:\n|$))`;
+const IDENTIFIER = String.raw`(?:"[^"]+"|\x60[^\x60]+\x60|\[[^[\]]+\]|[\w$\x80-\uffff]+)`;
+
+const FIRST_WORD = new RegExp(String.raw`^(?:${GAP}|\()*([a-z]+)`, 'i');
 /** Not the `BEGIN` of a block of statements. */
-const BEGIN = /^\s*(?:;|$|\/\*[^*]*\*\/[\s;]*$|work|tran|isolation|read|deferred|immediate|exclusive)/i;
+const BEGIN = new RegExp(
+  String.raw`^${GAP}*(?:;|$|(?:work|tran|transaction|isolation|read|deferred|immediate|exclusive)\b)`,
+  'i',
+);
+const TRANSACTION = new RegExp(`^${GAP}+transaction`, 'i');
 const LEVEL = /isolation\s+level\s+(serializable|\w+\s+\w+)/i;
 /** The words of a `ROLLBACK` that name no savepoint. SQL Server writes `ROLLBACK TRANSACTION a`. */
-const ROLLBACK_WORDS =
-  /^(?:\s+(?:work|transaction)\b)?(?:\s+to\b(?:\s+savepoint\b)?|\s+(?:and|(?:no\s+)?release)\b.*)?/is;
+const ROLLBACK_WORDS = new RegExp(
+  String.raw`^(?:${GAP}+(?:work|transaction)\b)?(?:${GAP}+to\b(?:${GAP}+savepoint\b)?${GAP}*|\s+(?:and|(?:no\s+)?release)\b.*)?`,
+  'is',
+);
+const FIRST_GAPS = new RegExp(`^${GAP}*`);
+const FIRST_NAME = new RegExp(`^${IDENTIFIER}`);
 
 /** Classifies a statement by how it begins. */
 export function classify(sql: string): Statement {
@@ -39,7 +51,7 @@ function parse(sql: string): Statement {
   switch (word) {
     case 'begin':
     case 'start':
-      if (!(word === 'begin' ? BEGIN : /^\s+transaction/i).test(rest)) return OTHER;
+      if (!(word === 'begin' ? BEGIN : TRANSACTION).test(rest)) return OTHER;
       return { kind: 'begin', level: levelIn(rest), takesSnapshot: /consistent\s+snapshot/i.test(rest) };
     case 'commit':
     case 'end':
@@ -52,7 +64,7 @@ function parse(sql: string): Statement {
     case 'save':
       return { kind: 'savepoint', name: firstName(rest.replace(ROLLBACK_WORDS, '')) };
     case 'savepoint':
-      return { kind: 'savepoint', name: firstName(rest) };
+      return { kind: 'savepoint', name: firstName(rest.replace(FIRST_GAPS, '')) };
     case 'set':
       if (/\bautocommit\s*=\s*(?:0|off|false)\b/i.test(rest)) return START;
       if (!/isolation/i.test(rest)) return SETTING;
@@ -82,10 +94,9 @@ export function effectOf(sql: string, isSelect: boolean): Effect {
   return isSelect ? (isPlainRead(sql) ? 'read' : 'query') : 'write';
 }
 
-const IDENTIFIER = String.raw`(?:"[^"]+"|\x60[^\x60]+\x60|\[[^[\]]+\]|[\w$\x80-\uffff]+)`;
 const NAME = String.raw`(?:${IDENTIFIER}\.+)*(${IDENTIFIER})`;
 const WRITTEN = new RegExp(
-  String.raw`^(?:\s|/\*[^*]*\*+(?:[^*/][^*]*\*+)*/|--[^\n]*\n)*(?:with\b[^]*?[()]\s*)?(?:insert|replace|merge|update|delete)\s+(?:(?:ignore|into|from|only)\s+)*${NAME}`,
+  String.raw`^${GAP}*(?:with\b[^]*?[()]\s*)?(?:insert|replace|merge|update|delete)\s+(?:(?:ignore|into|from|only)\s+)*${NAME}`,
   'i',
 );
 const READ = new RegExp(String.raw`\b(?:from|join)\s+${NAME}`, 'gi');
@@ -121,8 +132,6 @@ function levelIn(sql: string): string | undefined {
   const level = LEVEL.exec(sql)?.[1];
   return level && normalizeLevel(level);
 }
-
-const FIRST_NAME = new RegExp(`^${IDENTIFIER}`);
 
 function firstName(sql: string): string {
   return unquote(FIRST_NAME.exec(sql.trim())?.[0] ?? '');
