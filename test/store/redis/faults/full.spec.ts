@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from '@jest/globals';
+import { internalsOf } from '../../../support/internals.js';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
@@ -15,6 +16,16 @@ describeWithRedisServer('A Redis that runs out of memory during the work', () =>
     expect(await rejection(client.idempotent('refund', () => 1, { wait: 0 }))).toMatchObject({
       what: expect.stringContaining('out of memory'),
     });
+  });
+
+  test('lets a holder of permits leave after its members hash has expired', async () => {
+    const client = fixture.client();
+    const { store } = internalsOf(client).deps;
+    const member = { key: 'pool', member: 'a#1', share: { permits: 1, limit: 1 } };
+    await store.acquire({ ...member, leaseMs: 60_000, withinMs: 10_000 });
+    await fixture.redis.del(`${fixture.redisKey('pool')}:members`);
+    await fill();
+    expect(await store.release({ ...member, minHoldMs: 0 })).toEqual({ status: 'released' });
   });
 
   test("records a task's success", async () => {
