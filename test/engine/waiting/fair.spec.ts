@@ -92,6 +92,24 @@ describe('Queue: fair: true, on virtual time', () => {
     expect(overtaker).toEqual({ ran: false, reason: 'busy' });
   });
 
+  test.each([{}, { permits: 1 }])(
+    'gives a caller its place back after the queue has expired, although an unfair one waits beside it: %j',
+    async (kind) => {
+      const [holder, client] = [fixture.client(), fixture.client()];
+      await openInboxes(fixture, client);
+      const first = await holder.acquire('order', kind);
+      const served: string[] = [];
+      const fair = client.run('order', () => served.push('fair'), { ...kind, ...FAIR });
+      await untilQueued(fixture, 'order', 1);
+      await fixture.redis.del(`${fixture.redisKey('order')}:queue`);
+      const unfair = client.run('order', () => served.push('unfair'), { ...kind, wait: '1m' });
+      await fixture.sleep(POLL_CAP_MS + 50);
+      await first.release();
+      await Promise.all([fair, unfair]);
+      expect(served).toEqual(['fair', 'unfair']);
+    },
+  );
+
   test('refuses the next caller once maxWaiters callers are queued', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const first = await holder.acquire('order', { ttl: '1m' });

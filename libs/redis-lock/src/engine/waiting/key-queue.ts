@@ -263,8 +263,10 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     return this.deps.inbox.isUsable;
   }
 
+  /** The oldest of each list is enough: if any contender has lost its place, so has that one. */
   poll(): void {
-    this.oldest?.sendAttempt();
+    this.contenders.first?.sendAttempt();
+    this.dedicated.first?.sendAttempt();
   }
 
   *waitingRequests(): Iterable<LockRequest> {
