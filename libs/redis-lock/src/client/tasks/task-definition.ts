@@ -15,7 +15,8 @@ export interface TaskSource {
   readonly intervalMs: number | undefined;
   /** Whether the task is due once, after each node has started. */
   readonly isTimeout?: boolean;
-  readonly work: () => unknown;
+  /** @param onHung gets the error of a decorator, such as a timeout, if the work goes on even after its lock is lost. */
+  readonly work: (onHung?: (error: unknown) => void) => unknown;
   /** A time before the job was created. Set if the job may be older than the task. */
   readonly since?: number;
 }
