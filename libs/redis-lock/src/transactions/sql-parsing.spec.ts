@@ -83,6 +83,6 @@ test('finds the tables and the compared columns of a read', () => {
   ]);
 });
 
-test('ends a name at the next opening bracket, so that a text full of them takes linear time', () => {
-  expect(readTables(`SELECT n FROM [stock] WHERE note = '${'from ['.repeat(3)}from ' || tags[1]`)).toEqual(['stock']);
+test('looks only 128 characters ahead for a closing bracket, so that a text full of opening ones takes linear time', () => {
+  expect(readTables(`SELECT n FROM [a[b] WHERE note = 'from [${'x'.repeat(128)}' || tags[1]`)).toEqual(['ab']);
 });

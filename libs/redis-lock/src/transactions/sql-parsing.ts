@@ -16,7 +16,8 @@ const OTHER: Statement = { kind: 'other' };
 
 /** What may stand between two words: white space or a comment. */
 const GAP = String.raw`(?:\s|/\*[^*]*\*+(?:[^*/][^*]*\*+)*/|--[^\n]*(?:\n|$))`;
-const IDENTIFIER = String.raw`(?:"[^"]+"|\x60[^\x60]+\x60|\[[^[\]]+\]|[\w$\x80-\uffff]+)`;
+/** SQL Server allows 128 characters in brackets. Without that bound, a text with many `[` would take quadratic time. */
+const IDENTIFIER = String.raw`(?:"[^"]+"|\x60[^\x60]+\x60|\[[^\]]{1,128}\]|[\w$\x80-\uffff]+)`;
 
 const FIRST_WORD = new RegExp(String.raw`^(?:${GAP}|\()*([a-z]+)`, 'i');
 /** Not the `BEGIN` of a block of statements. */
