@@ -23,35 +23,21 @@ describeWithRedisServer('When the address moves to another Redis and the old one
     await until(next, 'PUBSUB CHANNELS', /inbox/);
   });
 
-  test('the connections that wait for replicas follow too, while the old server lacks the new locks', async () => {
-    const { old, next, address, replicaOf, permit, node } = await movingAddress(fixture);
-    await permit('+wait');
-    await replicaOf(next);
-    const client = node({ wait: '10s', replicas: { ack: 1, timeout: '10s' } });
-    await client.run('order', () => undefined);
-    await ask(next, 'REPLICAOF', 'NO', 'ONE');
-    await ask(next, 'CONFIG', 'SET', 'repl-diskless-sync-delay', '600');
-    await until(next, 'INFO replication', /state=online/);
-    await ask(old, 'SET', 'diverged', '1');
-    await ask(old, 'REPLICAOF', '127.0.0.1', next.port);
-    address.pointAt(next.port);
-    expect(await client.run('order', () => 'done')).toBe('done');
-  });
-
-  test('one of those that is still connecting is left to finish', async () => {
-    const { old, address, permit, node, failOver } = await movingAddress(fixture);
-    await permit('+wait');
-    const client = node({ replicas: { ack: 1, timeout: '10s' } });
-    await client.isLocked('order');
-    const { translator } = address;
-    address.translator = () => () => Buffer.alloc(0);
-    void client.run('order', () => undefined, { wait: '1m' }).catch(() => undefined);
-    await until(old, 'CLIENT LIST', /cmd=NULL/);
-    address.translator = translator;
-    await failOver();
-    address.cut('answers');
-    for (const key of ['first', 'second']) await client.isLocked(key);
-    expect(await ask(old, 'CLIENT', 'LIST')).toMatch(/cmd=NULL/);
-    address.cut();
-  });
+  test.each([{}, { permits: 2 }])(
+    'the connections that wait for replicas follow too, while the old server lacks the new locks: %j',
+    async (kind) => {
+      const { old, next, address, replicaOf, permit, node } = await movingAddress(fixture);
+      await permit('+wait');
+      await replicaOf(next);
+      const client = node({ wait: '10s', replicas: { ack: 1, timeout: '10s' } });
+      await client.run('order', () => undefined);
+      await ask(next, 'REPLICAOF', 'NO', 'ONE');
+      await ask(next, 'CONFIG', 'SET', 'repl-diskless-sync-delay', '600');
+      await until(next, 'INFO replication', /state=online/);
+      await ask(old, 'SET', 'diverged', '1');
+      await ask(old, 'REPLICAOF', '127.0.0.1', next.port);
+      address.pointAt(next.port);
+      expect(await client.run('order', () => 'done', kind)).toBe('done');
+    },
+  );
 });

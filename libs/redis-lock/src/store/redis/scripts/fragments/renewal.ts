@@ -8,6 +8,8 @@ import { CLOCK } from './clock.js';
  */
 export const RENEW = lua`${CLOCK}
 local function renew(lock, owner, length, writes)
+  -- This changes nothing, but a replica refuses it, and so can't report a lock as gone that it merely lacks.
+  if writes then redis.call('HDEL', lock, '') end
   local held, voidAt, holds = unpack(redis.call('HMGET', lock, owner, '${UNTIL_FIELD}', '${HOLDS_FIELD}'))
   if not held then return -1 end
   length = tonumber(length)

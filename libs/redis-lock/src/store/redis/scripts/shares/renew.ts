@@ -9,8 +9,8 @@ import { defineScript, lua } from '../script.js';
  * Extends the lease of a holder of a lock with shares, as `renew` does. It uses only the lock key, so it works while a
  * Cluster slot is moving.
  *
- * ARGV  1 owner (`<member>/<token>`), 2 its permits, 3 lease in ms, 4 any value to write the lease even if it doesn't
- *       change
+ * ARGV  1 owner (`<member>/<token>`), 2 its permits, 3 lease in ms, 4 any value to write even if nothing changes,
+ *       which a replica refuses
  * Reply: the resulting lease in ms, or -1 if the owner isn't a holder
  */
 export const shareRenewScript = defineScript<
@@ -21,6 +21,7 @@ export const shareRenewScript = defineScript<
   'share-renew',
   ['lock'],
   lua`${CLOCK}${SHARE_NAMES}
+if ARGV[4] then redis.call('ZREM', KEYS[lock], '') end
 local name, expiry = find(ARGV[1], ARGV[2])
 local left = expiry and math.ceil(expiry - now / 1000) or 0
 if left <= 0 then return -1 end
