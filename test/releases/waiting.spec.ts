@@ -65,6 +65,29 @@ describeWithRedisServer('Waiting for the other version:', () => {
       expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
     });
 
+    test('permits are counted and granted rightly after the members hash has expired', async () => {
+      const [one, other] = [
+        first.locks.semaphore('key', { permits: 4 }),
+        second.locks.semaphore('key', { permits: 4 }),
+      ];
+      const expire = async () => expect(await servers[0]!.del('lock:{key}:members')).toBe(1);
+      const [two, single] = [await one.acquire({ take: 2 }), await other.acquire()];
+      await expire();
+      expect(await other.tryAcquire({ take: 2 })).toBeNull();
+      const last = await one.acquire();
+      await expire();
+      const waiting = one.acquire({ take: 3 });
+      await queued('key');
+      expect(await single.release()).toBe('released');
+      expect(await other.inspect()).toMatchObject({ available: 1, queued: 1 });
+      expect(await two.release()).toBe('released');
+      const three = await waiting;
+      await expire();
+      expect(await other.tryAcquire()).toBeNull();
+      expect([await last.release(), await three.release()]).toEqual(['released', 'released']);
+      expect(await (await other.acquire({ take: 4, wait: 0 })).release()).toBe('released');
+    });
+
     // The rest takes seconds of real time, so only the release that differs most runs it.
     if (isSince(release, '8f68022')) return;
 
