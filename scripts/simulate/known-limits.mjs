@@ -1,4 +1,8 @@
+import { holdersOn, waitersOn } from './key-state.mjs';
+
 /**
+ * @typedef {import('./redis/server.mjs').RedisServer} Server
+ *
  * @typedef {object} LostGrant
  * @property {string} member
  * @property {number} token
@@ -9,14 +13,24 @@
 /** The client of a member. @param {string} member */
 export const clientOf = (member) => member.replace(/#\d+$/, '');
 
-/** Recognizes the two slow recoveries that docs/guarantees.md admits to. It assumes one Redis and one key. */
+/** A member on one server. @param {Server} server @param {string} member */
+const idOf = ({ machine }, member) => `${machine.name} ${member}`;
+
+/**
+ * Recognizes the causes of a slow recovery that docs/guarantees.md admits to: a lost grant, a stale attempt, a failover,
+ * and a release that a Redlock server refuses.
+ */
 export class KnownLimits {
   /** @type {LostGrant[]} */
   #lostGrants = [];
-  /** The members whose release has run. @type {Set<string>} */
+  /** The members whose release or undo has run, by `idOf`. @type {Set<string>} */
   #released = new Set();
+  /** Those of them that a Redlock server has refused. @type {Set<string>} */
+  #refused = new Set();
   /** When the lease that a stale attempt asked for ends, in ms of the server's clock. @type {Map<string, number>} */
   #staleUntil = new Map();
+  /** The members that a failover has brought back, as holders or as waiters. @type {Set<string>} */
+  #revived = new Set();
 
   /** @param {import('./world/world.mjs').World} world */
   constructor(world) {
@@ -27,7 +41,8 @@ export class KnownLimits {
   lose(message) {
     const [, token, member] = /^(\d+)(?:\*\d+)? (\S+) /.exec(message) ?? [];
     const at = this.world.scheduler.now;
-    if (member) this.#lostGrants.push({ member, token: Number(token), at, isPassedOver: false });
+    // A Redlock's hint has the token 0.
+    if (member && token !== '0') this.#lostGrants.push({ member, token: Number(token), at, isPassedOver: false });
   }
 
   /**
@@ -38,33 +53,49 @@ export class KnownLimits {
    * @param {readonly unknown[]} args
    */
   see({ isOpen, server }, script, args) {
-    for (const [name = '', member = '', leaseMs, notAfterUs] of callsOf(script, args)) {
-      if (name.endsWith('release')) {
-        this.#released.add(member);
-        this.#staleUntil.delete(member);
+    const isRedlock = this.world.plan.topology === 'redlock';
+    for (const [name = '', owner = '', ...rest] of callsOf(script, args)) {
+      const [member = ''] = owner.split('/');
+      const id = idOf(server, member);
+      if (/release|undo/.test(name)) {
+        this.#released.add(id);
+        if (isRedlock && server.refusal && server.refusal !== 'OOM') this.#refused.add(id);
       }
+      // With a token, a release leaves the queue alone, and a hold under another token.
+      if (name.endsWith('release') && rest[0] === '') this.#staleUntil.delete(id);
       if (!name.endsWith('acquire')) continue;
       for (const grant of this.#recentGrants())
         grant.isPassedOver ||= grant.member !== member && clientOf(grant.member) === clientOf(member);
-      if (isOpen || !this.#released.has(member)) continue;
+      if (isOpen || !this.#released.has(id)) continue;
+      // On Redlock, the proposed token comes first.
+      const [leaseMs, notAfterUs] = rest.slice(isRedlock ? 1 : 0);
       server.tick(this.world.scheduler.now);
       const { nowUs, nowMs } = server.data;
-      if (nowUs <= Number(notAfterUs)) this.#staleUntil.set(member, nowMs + Number(leaseMs));
+      if (nowUs <= Number(notAfterUs)) this.#staleUntil.set(id, nowMs + Number(leaseMs));
     }
   }
 
-  /**
-   * Whether a holder may have no caller.
-   *
-   * @param {string} member
-   * @param {number} token
-   * @param {number} expiresAt in ms of the server's clock
-   */
-  excusesHolder(member, token, expiresAt) {
+  /** A replica takes over, and has whoever has left its master since its copy. @param {Server} old @param {Server} next */
+  failOver(old, next) {
+    const [holders, waiters] = [holdersOn(old), waitersOn(old)];
+    for (const { member, token } of holdersOn(next))
+      if (!holders.some((holder) => holder.token === token)) this.#revived.add(member);
+    for (const member of waitersOn(next)) if (!waiters.includes(member)) this.#revived.add(member);
+  }
+
+  /** Whether a holder may have no caller. @param {Server} server @param {import('./key-state.mjs').Holder} holder */
+  excusesHolder(server, { member, token, expiresAt }) {
     return (
-      expiresAt <= (this.#staleUntil.get(member) ?? 0) ||
+      this.#revived.has(member) ||
+      this.#refused.has(idOf(server, member)) ||
+      expiresAt <= (this.#staleUntil.get(idOf(server, member)) ?? 0) ||
       this.#recentGrants().some((grant) => grant.isPassedOver && grant.member === member && grant.token === token)
     );
+  }
+
+  /** Whether an entry in the queue may have no caller. @param {Server} server @param {string} member */
+  excusesEntry(server, member) {
+    return this.#revived.has(member) || this.#staleUntil.has(idOf(server, member));
   }
 
   /** Whether a client's waiters may be out of the queue, from which a lapsed grant drops them. @param {string} client */

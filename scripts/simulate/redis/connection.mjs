@@ -188,7 +188,7 @@ export class SimulatedRedis extends EventEmitter {
       this.emit('close');
       const ms = this.#isClosing ? null : this.options['retryStrategy']?.(++this.#attempts);
       if (typeof ms !== 'number') return this.#end();
-      if (error) this.network.trouble(ms);
+      if (error) this.network.trouble(this.server(), ms);
       this.status = 'reconnecting';
       this.emit('reconnecting', ms);
       const { scheduler } = this.network;

@@ -1,0 +1,40 @@
+/**
+ * @typedef {import('./redis/server.mjs').RedisServer} Server
+ *
+ * @typedef {object} Holder
+ * @property {string} member
+ * @property {number} token
+ * @property {number} permits
+ * @property {number} expiresAt in ms of the server's clock
+ */
+
+/** The only key of a plan with batches. */
+export const KEY = 'a';
+
+const LOCK = `lock:{${KEY}}`;
+
+/** The key's holders on a server, also those of unconfirmed grants. @param {Server} server @returns {Holder[]} */
+export function holdersOn({ data }) {
+  const { value, expiresAt = 0 } = data.entries.get(LOCK) ?? {};
+  const fields =
+    value instanceof Map
+      ? [...value.keys()].map((member) => ({ member, score: Number(value.get('@until') ?? expiresAt) }))
+      : [];
+  return (Array.isArray(value) ? value : fields).flatMap(({ member: name, score }) => {
+    const [, member, token, permits = 1] = /^(.+)\/(\d+)(?:\*(\d+))?$/.exec(name) ?? [];
+    if (!member || score < data.nowMs) return [];
+    return [{ member, token: Number(token), permits: Number(permits), expiresAt: score }];
+  });
+}
+
+/** The members in the key's queue, in order. @param {Server} server */
+export function waitersOn({ data }) {
+  const { value } = data.entries.get(`${LOCK}:queue`) ?? {};
+  return Array.isArray(value) ? value.map(({ member }) => member.replace('!', '')) : [];
+}
+
+/** The share that a waiter wants, unless the lock is a plain one. @param {Server} server @param {string} member */
+export function shareOn({ data }, member) {
+  const [permits = 0, limit] = (data.HGET(`${LOCK}:members`, member) || '').split(' ').map(Number);
+  return limit ? { permits, limit } : undefined;
+}
