@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { buildArgv, runCLI } from 'jest';
 import { root } from '../lib/run.mjs';
 import { switchIoredis } from '../lib/switch-ioredis.mjs';
-import { LONG_SPECS, OMITTED_SPECS } from './long-specs.mjs';
+import { IRRELEVANT_SPECS, LONG_SPECS, OMITTED_SPECS } from './long-specs.mjs';
 import { slowestOf, summaryOf } from './summary.mjs';
 
 await switchIoredis();
@@ -27,6 +27,9 @@ if (argv._.length === 0 && !argv.testPathPatterns && !argv.testNamePattern) {
   const isLong = given.includes('--long');
   if (isLong) argv.testPathPatterns = LONG_SPECS;
   argv.testPathIgnorePatterns = [...(argv.testPathIgnorePatterns ?? []), ...(isLong ? OMITTED_SPECS : LONG_SPECS)];
+}
+if (IRRELEVANT_SPECS.length > 0) {
+  argv.testPathIgnorePatterns = [...(argv.testPathIgnorePatterns ?? []), ...IRRELEVANT_SPECS];
 }
 const { results } = await runCLI(argv, [root]);
 const { counts, text } = summaryOf(results, { noSkips: given.includes('--no-skips') });

@@ -11,6 +11,7 @@ const LONG = [
   'cli/conformance-rules',
   'engine/promises/other-stores',
   'simpler-locks',
+  'store/agreement/many-runs',
   'store/contract/(breaks|lacks)',
   'transactions/nesting',
   // Failovers, outages, load, and processes that are stopped or killed
@@ -68,6 +69,9 @@ const FULL_ONLY = [
   'scripts/no-skips',
 ];
 
+/** The specs that a run with `TEST_IOREDIS` leaves out, because they use no ioredis client. */
+const WITHOUT_IOREDIS = ['store/agreement'];
+
 /** The slow specs that sit beside their source, by file name. */
 const LONG_BESIDE_SOURCE = ['coalescer-property', 'schedule-zones'];
 
@@ -95,3 +99,6 @@ export const LONG_SPECS = [...LONG.map(patternOf), ...LONG_BESIDE_SOURCE.map((na
 
 /** What this run leaves out of the long suite, as Jest's path patterns. */
 export const OMITTED_SPECS = IS_FULL_RUN ? [] : FULL_ONLY.map(patternOf);
+
+/** What this run leaves out even if you name it, as Jest's path patterns. */
+export const IRRELEVANT_SPECS = process.env.TEST_IOREDIS ? WITHOUT_IOREDIS.map(patternOf) : [];
