@@ -43,6 +43,15 @@ describe('onResponseEnd', () => {
     expect(onEnd).not.toHaveBeenCalled();
   });
 
+  test.each([
+    [10, 11],
+    [0, 0],
+  ])('leaves the app all of the %i listeners that Node allows without a warning', (limit, raised) => {
+    const response = responseWith().setMaxListeners(limit);
+    onResponseEnd(response, jest.fn());
+    expect(response.getMaxListeners()).toBe(raised);
+  });
+
   test('lets any number of pipelined responses wait without a warning from Node', () => {
     const [connection, onEnd] = [usedSocket(), jest.fn()];
     for (let count = 0; count < 20; count++) onResponseEnd(responseWith({}, connection), onEnd);
