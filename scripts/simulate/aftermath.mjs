@@ -1,5 +1,5 @@
-import { holdersOn, shareOn, waitersOn } from './key-state.mjs';
-import { clientOf, KnownLimits } from './known-limits.mjs';
+import { clientOf, holdersOn, shareOn, waitersOn } from './key-state.mjs';
+import { KnownLimits } from './known-limits.mjs';
 
 /**
  * @typedef {import('./world/world.mjs').Node} Node
@@ -12,8 +12,8 @@ export class Aftermath {
   #endsAt = [];
   /** Every process so far, by the name of its client in Redis. @type {Map<string, Node>} */
   nodes = new Map();
-  /** The processes whose client closed before every server had recovered from a fault. @type {Set<Node>} */
-  cutOff = new Set();
+  /** For each process that has closed its client, the servers that it couldn't use then, by index. @type {Map<Node, boolean[]>} */
+  #cutOff = new Map();
 
   /** @param {import('./world/world.mjs').World} world */
   constructor(world) {
@@ -51,29 +51,44 @@ export class Aftermath {
     return this.healthy.length < this.world.servers.length;
   }
 
+  /** @param {Node} node */
+  closed(node) {
+    // Without a majority, Redlock sends no release at all.
+    const usable = this.isRecovering ? [] : this.healthy;
+    this.#cutOff.set(
+      node,
+      this.world.servers.map((server) => !usable.includes(server)),
+    );
+  }
+
   /**
-   * The holders on a server. One may outlive its caller until its lease ends, if its process is dead, or it's a known
-   * limit.
+   * The holders on a server. One may outlive its caller if its process is dead, or it's a known limit, but not for longer
+   * than a lease or a grant lasts.
    *
    * @param {Server} server
    */
   holdersOn(server) {
-    server.tick(this.world.scheduler.now);
-    return holdersOn(server).map((holder) => ({
-      ...holder,
-      isExcused: this.#isDead(holder.member) || this.limits.excusesHolder(server, holder),
-    }));
+    const { scheduler, plan, library } = this.world;
+    server.tick(scheduler.now);
+    // Setting the server's clock back makes leases longer.
+    const longestMs = Math.max(...plan.ttls, library.port.GRANT_CONFIRM_MS) + (server.steppedMs ? Infinity : 1);
+    return holdersOn(server).map((holder) => {
+      const isDead = this.#isDead(server, holder.member) && !this.limits.mustSkip(holder.member);
+      const hasCause = isDead || this.limits.excusesHolder(server, holder);
+      return { ...holder, isExcused: hasCause && holder.expiresAt <= server.data.nowMs + longestMs };
+    });
   }
 
   /** The share of a dead waiter at the head of the queue, which is skipped only once there's room. @param {Server} server */
   deadHeadOn(server) {
     const [head = ''] = waitersOn(server);
-    return this.#isDead(head) || this.limits.excusesEntry(server, head) ? shareOn(server, head) : undefined;
+    return this.#isDead(server, head) || this.limits.excusesEntry(server, head) ? shareOn(server, head) : undefined;
   }
 
-  /** @param {string} member */
-  #isDead(member) {
+  /** @param {Server} server @param {string} member */
+  #isDead(server, member) {
     const node = this.nodes.get(clientOf(member));
-    return node !== undefined && (!node.machine.isAlive || this.cutOff.has(node));
+    if (!node) return false;
+    return !node.machine.isAlive || this.#cutOff.get(node)?.[this.world.servers.indexOf(server)] === true;
   }
 }

@@ -27,11 +27,21 @@ export function holdersOn({ data }) {
   });
 }
 
-/** The members in the key's queue, in order. @param {Server} server */
-export function waitersOn({ data }) {
+/** The entries of the key's queue, in order. A `!` marks a member whose inbox the server can't see. @param {Server} server */
+function queueOn({ data }) {
   const { value } = data.entries.get(`${LOCK}:queue`) ?? {};
-  return Array.isArray(value) ? value.map(({ member }) => member.replace('!', '')) : [];
+  return Array.isArray(value) ? value.map(({ member }) => member) : [];
 }
+
+/** The members in the key's queue, in order. @param {Server} server */
+export const waitersOn = (server) => queueOn(server).map((entry) => entry.replace('!', ''));
+
+/** Those of them of which the server knows that they don't listen. @param {Server} server */
+export const deafWaitersOn = (server) =>
+  queueOn(server).filter((entry) => !entry.endsWith('!') && server.listeners(`lock:inbox:${clientOf(entry)}`) === 0);
+
+/** The client of a member. @param {string} member */
+export const clientOf = (member) => member.replace(/#\d+$/, '');
 
 /** The share that a waiter wants, unless the lock is a plain one. @param {Server} server @param {string} member */
 export function shareOn({ data }, member) {

@@ -1,4 +1,4 @@
-import { holdersOn, waitersOn } from './key-state.mjs';
+import { clientOf, deafWaitersOn, holdersOn, waitersOn } from './key-state.mjs';
 
 /**
  * @typedef {import('./redis/server.mjs').RedisServer} Server
@@ -9,9 +9,6 @@ import { holdersOn, waitersOn } from './key-state.mjs';
  * @property {number} at in ms of true time
  * @property {boolean} isPassedOver whether its process has since asked for another of its waiters
  */
-
-/** The client of a member. @param {string} member */
-export const clientOf = (member) => member.replace(/#\d+$/, '');
 
 /** A member on one server. @param {Server} server @param {string} member */
 const idOf = ({ machine }, member) => `${machine.name} ${member}`;
@@ -31,6 +28,8 @@ export class KnownLimits {
   #staleUntil = new Map();
   /** The members that a failover has brought back, as holders or as waiters. @type {Set<string>} */
   #revived = new Set();
+  /** The members that were known not to listen, when a script last found them in the queue. @type {Set<string>} */
+  #deaf = new Set();
 
   /** @param {import('./world/world.mjs').World} world */
   constructor(world) {
@@ -54,6 +53,10 @@ export class KnownLimits {
    */
   see({ isOpen, server }, script, args) {
     const isRedlock = this.world.plan.topology === 'redlock';
+    for (const member of waitersOn(server)) this.#deaf.delete(member);
+    for (const member of isRedlock ? [] : deafWaitersOn(server)) this.#deaf.add(member);
+    // A member's own command needs no inbox.
+    for (const arg of args) this.#deaf.delete(String(arg));
     for (const [name = '', owner = '', ...rest] of callsOf(script, args)) {
       const [member = ''] = owner.split('/');
       const id = idOf(server, member);
@@ -91,6 +94,11 @@ export class KnownLimits {
       expiresAt <= (this.#staleUntil.get(idOf(server, member)) ?? 0) ||
       this.#recentGrants().some((grant) => grant.isPassedOver && grant.member === member && grant.token === token)
     );
+  }
+
+  /** Whether the queue had to skip a member, rather than wait for its grant to lapse. @param {string} member */
+  mustSkip(member) {
+    return this.#deaf.has(member);
   }
 
   /** Whether an entry in the queue may have no caller. @param {Server} server @param {string} member */
