@@ -15,6 +15,9 @@ const RECOVERY_MS = 2_500;
 /** A client must log a refusal within this time, in ms. */
 const LOGGED_MS = 4_000;
 
+/** The longest of the faults at random times, except for a refusal, in ms. */
+const FAULT_MS = 8_000;
+
 /** The default command timeout, in ms. */
 export const TIMEOUT_MS = 1_000;
 
@@ -54,7 +57,7 @@ export class RecoveryRules {
         world.violated(new Violation('hangs', `the work of ${who} has ended, but its call doesn't settle`)),
     });
 
-    // Use the lease as it is now, so that releasing early doesn't evade the check. A clock jump may shorten the lease.
+    // Use the lease as it is now, so that releasing early doesn't evade the check. A jump forward may shorten it.
     const [leaseEnd, { wallMs }] = [scheduler.now + remainingMsOf(lock), machine];
     let [wasRecordable, forgotten] = [false, ''];
     const check = () => {
@@ -62,7 +65,7 @@ export class RecoveryRules {
       world.violated(new Violation('unrecorded', `${who} finished and had time to record it, but ${forgotten}`));
     };
     this.#after(RECOVERY_MS, machine, {
-      applies: () => scheduler.now < leaseEnd && machine.wallMs === wallMs,
+      applies: () => scheduler.now < leaseEnd && machine.wallMs <= wallMs,
       isClockRunning: isWritable,
       onDeadline: () => {
         wasRecordable = true;
@@ -90,6 +93,22 @@ export class RecoveryRules {
     });
   }
 
+  /** When the faults so far will have ended at the latest, in ms of true time. It's 0 before the first. */
+  get troubledUntil() {
+    const { plan, scheduler, interruptedUntil, ledger, network } = this.world;
+    if (plan.slow > 0) return Infinity;
+    // A process that shuts down or crashes is in the way of no command.
+    const faults = plan.faults.filter(({ at, kind }) => at <= scheduler.now && kind !== 'replace' && kind !== 'crash');
+    const ends = faults.map(({ at }) => at + FAULT_MS);
+    return Math.max(interruptedUntil, ledger.hinderedUntil, network.troubledUntil, ...ends);
+  }
+
+  /** Whether every command since then must have had its reply in time. @param {number} time in ms of true time */
+  isCalmSince(time) {
+    const { troubledUntil } = this;
+    return troubledUntil === 0 || troubledUntil + RECOVERY_MS < time;
+  }
+
   refusalEnded() {
     this.#refused = new Set();
   }
@@ -114,7 +133,7 @@ export class RecoveryRules {
     const { scheduler, plan, nodes } = world;
     const roundTripMs = plan.slow > 0 ? 2 * plan.slowMs : 0;
     // If any command can time out, no deadline applies.
-    if (world.store || roundTripMs > TIMEOUT_MS) return;
+    if (roundTripMs > TIMEOUT_MS) return;
     let since = scheduler.now;
     const poll = () => {
       const { now } = scheduler;
