@@ -1,0 +1,203 @@
+import { describe, expect } from '@jest/globals';
+import type { Aim } from '../../../scripts/simulate/aimed/plan.mjs';
+import type { Fault, Plan } from '../../../scripts/simulate/plan.mjs';
+import type { Patch } from '../history/patched-copy.js';
+import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
+import { testMutant } from '../history/test-mutant.js';
+import { simulate } from './simulate.js';
+
+const CALM: Plan = {
+  seed: 1,
+  topology: 'single',
+  ms: 3_000,
+  clients: 2,
+  callers: 1,
+  keys: 1,
+  operations: ['long'],
+  ttls: [2_500],
+  slow: 0,
+  slowMs: 0,
+  lateGrants: 0,
+  clockError: 0,
+  aheadMs: 0,
+  faults: [],
+  aimed: { paceMs: 100, volleys: [] },
+};
+
+const edit = (find: string, put = ''): Patch => ({ find, put });
+const fault = (kind: Fault['kind'], at: number, share = 0.5): Fault => ({ kind, at, share, pick: 0 });
+const refusal = (at: number, share: number): Fault => ({ ...fault('server refuses', at, share), refusal: 'READONLY' });
+const FORCE: Aim = { kind: 'force', script: 'renew', on: 'command', nth: 1, reach: 1, ms: 0 };
+const forcedAt = (...times: number[]): Plan['aimed'] => ({
+  paceMs: 100,
+  volleys: times.map((at) => ({ at, aims: [FORCE] })),
+});
+
+const RENEWS_A_LOST_LOCK = edit(
+  'if not held then return -1 end length =',
+  'if not held then return tonumber(length) end length =',
+);
+
+/** What the library does wrong, a plan in which an excuse comes close to hiding it, and the rule that must report it. */
+const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: RegExp][] = [
+  [
+    'renews a lock that a failover has lost',
+    RENEWS_A_LOST_LOCK,
+    { ttls: [900], faults: [fault('failover', 0, 0.1)] },
+    /^overlap: /,
+  ],
+  [
+    "renews a lock that a jump of Redis's clock has ended",
+    RENEWS_A_LOST_LOCK,
+    { faults: [fault('server clock is set', 100, 1)] },
+    /^overlap: /,
+  ],
+  [
+    'renews a lock after its forced release',
+    RENEWS_A_LOST_LOCK,
+    { seed: 2, ttls: [900], aimed: forcedAt(0) },
+    /^overlap: /,
+  ],
+  [
+    'repeats tokens after a failover',
+    edit('local number = now - now % 2', 'local number = 1000000000000000'),
+    { operations: ['plain'], faults: [fault('failover', 500)] },
+    /^order: /,
+  ],
+  [
+    'gives up a lock that has outlived a clock jump',
+    edit('this.markFailing(lease.hold, watch, error);', "lease.hold.lose('taken');"),
+    { faults: [fault('server clock is set', 100, 0.51), refusal(1_400, 0.05)] },
+    /^taken: /,
+  ],
+  [
+    'ignores keep after a failover',
+    edit('(not before or previous == own) and', 'false and'),
+    { operations: ['join'], faults: [fault('failover', 0, 0)] },
+    /^keep: /,
+  ],
+  [
+    "cuts a cooldown short once Redis's clock was set",
+    edit("setExpiry(rest) return stayClosed('kept')", "setExpiry(1) return stayClosed('kept')"),
+    { clients: 4, operations: ['minHold', 'once'], faults: [fault('server clock is set', 0, 0.4)] },
+    /^minHold: /,
+  ],
+  [
+    'cuts a cooldown short on Redlock',
+    edit('setExpiry(rest) return answer(2)', 'setExpiry(1) return answer(2)'),
+    { topology: 'redlock', servers: 3, clients: 4, operations: ['minHold', 'once'] },
+    /^minHold: /,
+  ],
+  [
+    'stops polling, after a refusal and a crash',
+    edit('this.owner.onQueued(Math.min(leaseEndsInMs, POLL_CAP_MS));'),
+    { seed: 16, ttls: [10_000], faults: [refusal(100, 0.01), fault('crash', 2_900)] },
+    /^liveness: .* nobody had/,
+  ],
+  [
+    'renews too late, long after a fault',
+    edit('return ttlMs / 3;', 'return ttlMs;'),
+    { ms: 20_000, faults: [fault('cut', 0)] },
+    /^ttl: .* expire/,
+  ],
+  [
+    "doesn't wait for work in a shutdown",
+    edit('await this.waitUntil(() => keeper.holds.size === 0 && ![...requests].some(outlasts));'),
+    { faults: [fault('replace', 100)] },
+    /^shutdown: /,
+  ],
+  [
+    'keeps a released lock in a process that is shutting down',
+    edit('return this.release(hold);', "return Promise.resolve('released');"),
+    { ms: 300, clients: 1, operations: ['once'], faults: [fault('replace', 200)] },
+    /^left behind: .* for no caller/,
+  ],
+  [
+    'closes without releasing, long after a fault',
+    edit("isLast && error.reason !== 'taken'", 'false'),
+    { ms: 18_000, clients: 1, faults: [fault('cut', 0), fault('replace', 17_000)] },
+    /^left behind: .* has closed/,
+  ],
+  [
+    'lets a waiter in after the notice of a forced release',
+    edit('this.wasGrantRevoked = true;', ';'),
+    { operations: ['fair'], clients: 3, slow: 0.3, slowMs: 20, aimed: forcedAt(0, 500, 1_000, 1_500, 2_000) },
+    /^forced: /,
+  ],
+  [
+    'stays unavailable after Redis has forgotten its scripts',
+    edit("return error instanceof Error && error.message.startsWith('NOSCRIPT');", 'return false;'),
+    { ms: 12_000, operations: ['once'], faults: [fault('server forgets scripts', 100)] },
+    /^error: nothing is wrong/,
+  ],
+  [
+    'refuses calls as if it were shutting down',
+    edit("state = 'open';", "state = 'closed';"),
+    { ms: 100 },
+    /^error: nothing is wrong/,
+  ],
+  [
+    'lets nested calls overlap',
+    edit('await this.takeTurn(mutex, hold, request);', ';'),
+    { operations: ['nested'] },
+    /^overlap: two nested calls/,
+  ],
+  [
+    'ignores a result that has outlived a clock jump',
+    edit('if (!storedMeanwhile)', 'if (true)'),
+    { ms: 50, operations: ['slow payment'], faults: [fault('server clock is set', 20, 0.51)] },
+    /^twice: /,
+  ],
+  [
+    "sends a result only once, while the node's clock is set back",
+    REFUSAL_MUTANTS.resultSentOnce,
+    {
+      ms: 6_000,
+      clients: 1,
+      operations: ['slow payment'],
+      ttls: [10_000],
+      faults: [refusal(20, 0.1), fault('set clock', 1_000, 0.4)],
+    },
+    /^unrecorded: /,
+  ],
+  [
+    "doesn't log a refusal on a slow network",
+    REFUSAL_MUTANTS.nothingLogged,
+    { ms: 9_000, slow: 0.1, slowMs: 300, faults: [refusal(0, 1), fault('cut', 1_000)] },
+    /^unlogged: /,
+  ],
+  [
+    'settles a call late in memory',
+    edit(
+      'results.runAndStore(lock, work, settings))',
+      'results.runAndStore(lock, work, settings)).finally(() => sleep(3_000))',
+    ),
+    { topology: 'memory', operations: ['idempotent'] },
+    /^hangs: /,
+  ],
+  [
+    'keeps a result forever',
+    edit("KEYS[answer], ARGV[2], 'PX', ARGV[3])", 'KEYS[answer], ARGV[2])'),
+    { ms: 1, clients: 1, operations: ['idempotent'] },
+    /^left behind: .*:answer/,
+  ],
+  [
+    'leaves a counter for each key',
+    edit(
+      "local token = count(${RESERVED_TOKENS}, member) redis.call('HSET', KEYS[lock], member",
+      "local token = count(${RESERVED_TOKENS}, member) redis.call('SET', KEYS[lock] .. ':fence', token) redis.call('HSET', KEYS[lock], member",
+    ),
+    { ms: 100 },
+    /^left behind: .*}:fence/,
+  ],
+];
+
+describe('Just outside an excuse, the simulation detects a library that', () => {
+  for (const [wrong, patch, changes, violation] of MUTANTS) {
+    testMutant(wrong, patch, async (copy) => {
+      const plan = JSON.stringify({ ...CALM, ...changes });
+      const { figures } = await simulate('--plan', plan, '--json', '--library', copy.folder);
+      expect(figures['broken rules']?.details[0]).toMatch(violation);
+    });
+  }
+});
