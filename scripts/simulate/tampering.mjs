@@ -1,35 +1,43 @@
+import { FENCE } from './world/world.mjs';
+
 /**
  * @typedef {import('./world/world.mjs').World} World
  * @typedef {'lock is deleted' | 'lock expires' | 'queue is deleted'} Tampering
  */
 
 /**
- * Changes a key's data directly, as an operator or eviction can.
+ * Changes a key's data directly, as an operator or eviction can. Only the locks that this key has now may be lost.
  *
  * @param {World} world
  * @param {import('./plan.mjs').Fault} fault
  */
 export function tamper(world, { kind, pick }) {
   const { plan, scheduler, home, servers } = world;
-  const keys = plan.mixed?.keys ?? [];
-  const key = keys[Math.floor(pick * keys.length)] ?? 'a';
+  const key = tamperedKey(plan, pick);
   const tampering = /** @type {Tampering} */ (kind);
   if (home) scheduler.as(home, () => inMemory(world, key, tampering));
-  for (const server of servers) inRedis(world, server, `lock:{${key}}`, tampering);
+  for (const server of servers) inRedis(world, server, key, tampering);
   return `"${key}": its ${kind}`;
+}
+
+/** @param {import('./plan.mjs').Plan} plan @param {number} pick */
+export function tamperedKey({ mixed }, pick) {
+  return mixed?.keys[Math.floor(pick * mixed.keys.length)] ?? 'a';
 }
 
 /**
  * @param {World} world
  * @param {import('./redis/server.mjs').RedisServer} server
- * @param {string} name
+ * @param {string} key
  * @param {Tampering} kind
  */
-function inRedis(world, server, name, kind) {
+function inRedis(world, server, key, kind) {
   const { data } = server;
+  const name = `lock:{${key}}`;
   if (kind === 'queue is deleted') return void data.entries.delete(`${name}:queue`);
-  world.allowLoss(server);
+  server.tick(world.scheduler.now);
   if (!data.EXISTS(name)) return;
+  world.ledger.force(key, Number(data.GET(FENCE)));
   const holders = data.entries.get(name)?.value;
   if (kind === 'lock is deleted') data.DEL(name);
   else if (Array.isArray(holders))
@@ -44,7 +52,7 @@ function inMemory({ store, ledger, library }, key, kind) {
     for (const each of [queues, shares.queues]) while (each.size(key) > 0) each.shift(key);
     return;
   }
-  ledger.allowLoss(tokens.highest + library.port.RESERVED_SHARE_TOKENS);
+  ledger.force(key, tokens.highest);
   const expiresAt = library.leaseNow() + 1;
   const hold = holds.find(key);
   if (hold && kind === 'lock expires') holds.put(key, { member: hold.member, token: hold.token, expiresAt });

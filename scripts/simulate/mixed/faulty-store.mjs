@@ -11,21 +11,28 @@ const DELAYS_MS = [5, 50, 300, 700];
  * Drops or delays individual commands, replies and grants. Unlike on the network, they can overtake each other.
  *
  * @param {import('./mixed-world.mjs').MixedWorld} world
+ * @param {string} name of the node
  * @param {LockStore & Required<Pick<LockStore, 'holders' | 'reduce'>>} inner
  * @returns {FaultyStore}
  */
-export function faultyStore(world, inner) {
+export function faultyStore(world, name, inner) {
   const {
     random,
     scheduler,
-    library: { LockUnavailableError },
+    library: { LockUnavailableError, port },
   } = world;
-  const delay = () => world.sleep(DELAYS_MS[Math.floor(random() * DELAYS_MS.length)] ?? 0);
+  const delay = () => {
+    const ms = DELAYS_MS[Math.floor(random() * DELAYS_MS.length)] ?? 0;
+    world.rules.hindered(name, ms);
+    return world.sleep(ms);
+  };
   /** @param {string} what */
   const drawFault = (what) => {
     if (world.isOver || random() >= world.mixed.storeFaults) return undefined;
     const fault = random() < 0.5 ? 'lost' : 'late';
     world.note(EVENT.fault, () => `FAULT: a ${what} is ${fault}`);
+    // A lost grant takes up room until it lapses.
+    world.rules.hindered(name, what === 'grant' && fault === 'lost' ? port.GRANT_CONFIRM_MS : 0);
     return fault;
   };
   /** @template Reply @param {string} key @param {() => Promise<Reply>} run */

@@ -1,7 +1,7 @@
 import { Caller } from '../callers.mjs';
 import { ALONE, isStillOurs, Violation } from '../ledger.mjs';
 import { PERMITS, READERS } from '../operations.mjs';
-import { COMMAND_TIMEOUT_MS, LONG_WAIT_MS } from './waiting-rules.mjs';
+import { COMMAND_TIMEOUT_MS, LONG_WAIT_MS, TIMERS_MS } from './waiting-rules.mjs';
 import { EVENT } from '../events.mjs';
 
 /**
@@ -47,23 +47,35 @@ export class MixedCaller extends Caller {
     return { key, share: { permits: mode === 'write' ? READERS : 1, limit: READERS }, options: { ...options, mode } };
   }
 
-  /** @param {MixedRequest} request @param {LockHandle} [outer] */
-  async #call(request, outer) {
+  /** @param {MixedRequest} request @param {LockHandle[]} around the locks that the call runs in, innermost first */
+  async #call(request, around = []) {
+    const [outer] = around;
     const world = this.#world;
     const { rules, scheduler } = world;
     const number = ++rules.calls;
     const name = `${this.name}, call ${number}`;
     /** @type {Call} */
-    const call = { ...request, name, node: this.node, outer, number, calledAt: scheduler.now, passedBy: [] };
+    const call = {
+      ...request,
+      name,
+      node: this.node,
+      outer,
+      around,
+      number,
+      calledAt: scheduler.now,
+      peers: 0,
+      passedBy: [],
+    };
     world.note(
       EVENT.request,
       () => `${name}${outer ? ', nested,' : ''} wants "${call.key}" ${JSON.stringify(call.options)}`,
     );
-    rules.waiting.add(call);
+    rules.called(call);
     const lock = await this.#acquire(call).catch((error) => rules.rejected(call, error));
     rules.waiting.delete(call);
     if (lock) await this.#work(call, request, lock);
     else world.note(EVENT.refusal, () => `${name} gets nothing`);
+    rules.ended(call);
   }
 
   /** @param {Call} call */
@@ -110,41 +122,63 @@ export class MixedCaller extends Caller {
     if (!isEntered) world.checkUnique(key, token);
     rules.held.set(lock, this.node);
     // The nested call may outlive this lock.
-    const nested = lock.held && this.random() < 0.15 ? this.#call(this.#draw(key), lock) : undefined;
+    const nested = lock.held && this.random() < 0.15 ? this.#call(this.#draw(key), [lock, ...call.around]) : undefined;
     if (this.random() < 0.7) await world.sleep(this.random() < 0.03 ? 400 : this.any([1, 10, 40]));
-    if (lock.held && this.random() < 0.15) await this.#tolerate(lock.extend(this.any(world.plan.ttls)));
+    if (lock.held && this.random() < 0.15) await this.#tolerate(call, lock, lock.extend(this.any(world.plan.ttls)));
     if (lock.held && key === 'doc' && this.random() < 0.3) {
       // Readers may get in before the reply arrives.
       section.permits = Math.min(permits, 1);
       world.note(EVENT.downgrade, () => `${call.name} downgrades`);
-      await Promise.all([this.#tolerate(lock.downgrade()), world.sleep(this.random() * 10)]);
+      await Promise.all([
+        this.#tolerate(call, lock, lock.downgrade(), permits < READERS || Boolean(nested ?? call.outer)),
+        world.sleep(this.random() * 10),
+      ]);
     }
     ledger.leave(section);
     rules.held.delete(lock);
-    await this.#release(call, request, lock);
+    await this.#release(call, request, lock, nested !== undefined);
     await nested;
   }
 
-  /** @param {Call} call @param {MixedRequest} request @param {LockHandle} lock */
-  async #release({ name, outer }, { key, share, options }, lock) {
+  /** @param {Call} call @param {MixedRequest} request @param {LockHandle} lock @param {boolean} hasNested */
+  async #release({ name, outer }, { key, share, options }, lock, hasNested) {
     const world = this.#world;
     const { ledger, rules, scheduler } = world;
     const [token, startedAt] = [lock.fencingToken, scheduler.now];
     const outcome = await lock.release();
     world.note(token + 1, () => `${name} releases "${key}": ${outcome}`);
-    if (scheduler.now - startedAt > 2 * COMMAND_TIMEOUT_MS) {
+    // A client that closes drops its timeouts, so a release that is under way waits for the store's reply.
+    const limitMs = rules.closedAt.has(this.node) ? 2 * COMMAND_TIMEOUT_MS : COMMAND_TIMEOUT_MS + TIMERS_MS;
+    if (scheduler.now - startedAt > limitMs) {
       world.violated(new Violation('liveness', `the release of ${name} outlasts the command timeout`));
     }
     if (outcome !== 'released') rules.hasExpiries = true;
-    if (outcome === 'kept' && !outer && share.limit === 1 && token > ledger.lostBelow) {
-      ledger.startCooldown(key, Math.floor(token / 1_000) + Math.min(options.minHold, Number(options.ttl)));
+    // A nested call may still hold the lock.
+    const isReleased = outcome === 'kept' || (outcome === 'released' && !hasNested);
+    if (isReleased && options.minHold > 0 && !outer && share.limit === 1 && !ledger.mayBeLost(key, token)) {
+      ledger.startCooldown(key, Math.floor(token / 1_000) + options.minHold);
     }
   }
 
-  /** Lets a change to a held lock fail with one of the library's errors. @param {Promise<unknown>} change */
-  async #tolerate(change) {
+  /**
+   * Lets a change to a held lock fail for a cause.
+   *
+   * @param {Call} call
+   * @param {LockHandle} lock
+   * @param {Promise<unknown>} change
+   * @param {boolean} mayBeRefused a downgrade is for a reader, and while another call has the write lock too
+   */
+  async #tolerate({ node }, lock, change, mayBeRefused = false) {
+    const { library, rules, scheduler } = this.#world;
+    const since = scheduler.now;
     await change.catch((error) => {
-      if (!this.world.library.isLockError(error)) throw error;
+      /** @type {Record<string, boolean>} */
+      const expected = {
+        LOCK_LOST: lock.lost !== undefined,
+        LOCK_UNAVAILABLE: rules.isHindered(node, since),
+        LOCK_ARGUMENT: mayBeRefused,
+      };
+      if (!library.isLockError(error) || !expected[error.code]) throw error;
     });
   }
 }

@@ -32,7 +32,7 @@ export class MixedWorld extends World {
     const logger = { warn: () => undefined };
     const [connection] = this.connections();
     const options = { connection, prefix: 'lock', commandTimeoutMs: COMMAND_TIMEOUT_MS, warnings: logger };
-    const store = faultyStore(this, this.store ?? new library.RedisLockStore(options));
+    const store = faultyStore(this, name, this.store ?? new library.RedisLockStore(options));
     this.#stores.set(name, store);
     return library.createLockClient({
       store,

@@ -1,4 +1,5 @@
 import { describe, Violation } from '../ledger.mjs';
+import { tamperedKey } from '../tampering.mjs';
 import { HARMLESS } from './plan.mjs';
 
 /**
@@ -8,6 +9,10 @@ import { HARMLESS } from './plan.mjs';
  * @property {string} key
  * @property {{ wait: number, fair: boolean, maxWaiters?: number }} options
  * @property {import('nestjs-redis-lock').LockHandle} [outer] the lock that a nested call runs in
+ * @property {import('nestjs-redis-lock').LockHandle[]} around that lock, and those that it's nested in
+ * @property {import('../callers.mjs').Share} share
+ * @property {number} peers the most calls of its node that have waited for its key at once, besides itself
+ * @property {boolean} [hasRival] whether another call has wanted or held its key meanwhile
  * @property {number} number the call's sequence number
  * @property {number} calledAt
  * @property {number} [queuedAfter] how many calls had been made when the store confirmed that this one was queued
@@ -20,6 +25,15 @@ export const COMMAND_TIMEOUT_MS = 500;
 /** A caller with this `wait` must get its lock. */
 export const LONG_WAIT_MS = 50_000;
 
+/** How late a few timers in a row can fire, in ms. */
+export const TIMERS_MS = 10;
+
+/** How much longer than `wait` a caller gets whose turn has come, in ms. */
+const GRACE_MS = 250;
+
+/** How long a cooldown, a backoff or the release of an abandoned attempt takes at most, in ms. */
+const AFTERMATH_MS = 150;
+
 /** Checks the order in which callers acquire, why they are rejected, and how long they wait. */
 export class WaitingRules {
   /** @type {Set<Call>} */
@@ -31,7 +45,14 @@ export class WaitingRules {
   hasExpiries = false;
   /** When each closed node began to shut down. @type {Map<Call['node'], number>} */
   closedAt = new Map();
-  #progressAt = 0;
+  /** When each key last had a holder, or no waiter. @type {Map<string, number>} */
+  #progressAt = new Map();
+  /** The calls that wait or hold. @type {Set<Call>} */
+  #open = new Set();
+  /** When the last call for each key ended. @type {Map<string, number>} */
+  #endedAt = new Map();
+  /** When the latest fault of each node's store ends, by the node's name. @type {Map<string, number>} */
+  #hinderedUntil = new Map();
 
   /** @param {import('./mixed-world.mjs').MixedWorld} world */
   constructor(world) {
@@ -40,9 +61,37 @@ export class WaitingRules {
 
   /** How long a free lock may take to reach a waiter, and unused keys to disappear, in ms. */
   get stallMs() {
-    const { POLL_CAP_MS, GRANT_CONFIRM_MS } = this.world.library.port;
-    if (!this.#isUndisturbedSince(0)) return GRANT_CONFIRM_MS + 3 * POLL_CAP_MS;
-    return this.hasExpiries ? 2 * POLL_CAP_MS : POLL_CAP_MS - 100;
+    const { POLL_CAP_MS } = this.world.library.port;
+    const isDisturbed = this.#hinderedUntil.size > 0 || this.#faults.some(({ kind }) => !HARMLESS.includes(kind));
+    if (!isDisturbed && !this.hasExpiries) return POLL_CAP_MS - 100;
+    return Math.max(0, this.#faultsEnd - this.world.scheduler.now) + POLL_CAP_MS + AFTERMATH_MS;
+  }
+
+  /** @param {Call} call */
+  called(call) {
+    const rivals = [...this.#open].filter(({ key }) => key === call.key);
+    call.hasRival = rivals.length > 0 || call.calledAt < (this.#endedAt.get(call.key) ?? -Infinity) + AFTERMATH_MS;
+    for (const rival of rivals) rival.hasRival = true;
+    const peers = rivals.filter((rival) => rival.node === call.node && this.waiting.has(rival));
+    for (const each of [call, ...peers]) each.peers = Math.max(each.peers, peers.length);
+    this.#open.add(call);
+    this.waiting.add(call);
+  }
+
+  /** @param {Call} call */
+  ended(call) {
+    this.#open.delete(call);
+    this.#endedAt.set(call.key, this.world.scheduler.now);
+  }
+
+  /** Called when a node's store drops or delays something. @param {string} name @param {number} ms */
+  hindered(name, ms) {
+    this.#hinderedUntil.set(name, Math.max(this.#hinderedUntil.get(name) ?? 0, this.world.scheduler.now + ms));
+  }
+
+  /** Whether a node's store has had a fault since a time. @param {Call['node']} node @param {number} since */
+  isHindered({ name }, since) {
+    return Math.max(this.#hinderedUntil.get(name) ?? -Infinity, this.#cutUntil) + AFTERMATH_MS >= since;
   }
 
   /**
@@ -53,10 +102,10 @@ export class WaitingRules {
    */
   acquired(call, token) {
     const { name, key, options, outer } = call;
-    this.#progressAt = this.world.scheduler.now;
+    this.#progressAt.set(key, this.world.scheduler.now);
     if (outer?.fencingToken === token) return;
     const first = call.passedBy.find((other) => other.token < token);
-    if (first && this.#isUndisturbedSince(call.calledAt)) this.#broken('fairness', `${first.name} overtook ${name}`);
+    if (first && !this.#mayLosePlace(call)) this.#broken('fairness', `${first.name} overtook ${name}`);
     if (!options.fair && options.wait !== 0) return;
     for (const other of this.waiting) {
       if (other.key === key && this.#isAhead(other, call)) other.passedBy.push({ name, token });
@@ -70,17 +119,27 @@ export class WaitingRules {
 
   /** Looks for calls that should have settled by now. */
   checkDeadlines() {
-    const {
-      scheduler: { now },
-      isOver,
-      mixed,
-    } = this.world;
-    if (this.held.size > 0 || this.waiting.size === 0 || (mixed.storeFaults > 0 && !isOver)) this.#progressAt = now;
-    for (const { name, node, options, calledAt, abortedAt = Infinity } of this.waiting) {
-      const lateMs = now - Math.min(calledAt + options.wait, abortedAt, this.closedAt.get(node) ?? Infinity);
-      if (lateMs > 4 * COMMAND_TIMEOUT_MS) this.#broken('liveness', `${name} waits ${lateMs.toFixed(0)} ms too long`);
-      if (now - this.#progressAt > this.stallMs) this.#broken('liveness', `${name} waits, but nobody holds a lock`);
+    const { now } = this.world.scheduler;
+    for (const key of this.world.mixed.keys) {
+      const isWanted = [...this.waiting].some((call) => call.key === key);
+      if (!isWanted || [...this.held.keys()].some((lock) => lock.key === key)) this.#progressAt.set(key, now);
     }
+    for (const call of this.waiting) {
+      const lateMs = now - this.#deadlineOf(call);
+      if (lateMs > TIMERS_MS) this.#broken('liveness', `${call.name} waits ${lateMs.toFixed(0)} ms too long`);
+      const freeMs = now - Math.max(this.#progressAt.get(call.key) ?? 0, this.#faultsEnd);
+      if (freeMs > this.stallMs) this.#broken('liveness', `${call.name} waits, but nobody holds its lock`);
+    }
+  }
+
+  /** @param {Call} call */
+  #deadlineOf({ node, options: { wait }, outer, calledAt, abortedAt = Infinity }) {
+    const isHindered = this.isHindered(node, calledAt);
+    // A single attempt is retried after a fault.
+    const waitMs = wait > 0 ? wait + GRACE_MS : isHindered ? 4 * COMMAND_TIMEOUT_MS : AFTERMATH_MS;
+    // A nested call that gives up may be the last to leave the lock, and then releases it.
+    const releaseMs = outer && isHindered ? COMMAND_TIMEOUT_MS : 0;
+    return Math.min(calledAt + waitMs, abortedAt, this.closedAt.get(node) ?? Infinity) + releaseMs;
   }
 
   /** @param {Call} one @param {Call} other */
@@ -92,31 +151,53 @@ export class WaitingRules {
   }
 
   /** @param {Call} call @param {unknown} error */
-  #isExpected({ node, key, options: { wait, maxWaiters }, outer, calledAt, abortedAt }, error) {
+  #isExpected(call, error) {
+    const { node, share, outer, calledAt, abortedAt } = call;
+    const { wait, maxWaiters = Infinity } = call.options;
+    const isCrowded = call.peers >= maxWaiters;
+    // A fault of any node can leave a lock behind for a moment.
+    const mayBeHeld = call.hasRival || calledAt < this.#faultsEnd + AFTERMATH_MS;
     const { library, scheduler } = this.world;
     /** @type {Record<string, boolean>} */
     const expected = {
-      LOCK_BUSY: wait === 0 || maxWaiters !== undefined,
-      LOCK_TIMEOUT: wait < LONG_WAIT_MS && scheduler.now - calledAt >= wait - 2,
+      LOCK_BUSY: mayBeHeld && (wait === 0 || isCrowded),
+      LOCK_TIMEOUT: mayBeHeld && wait < LONG_WAIT_MS && scheduler.now - calledAt >= wait - 2,
       LOCK_ABORTED: abortedAt !== undefined,
       LOCK_SHUTDOWN: this.closedAt.has(node),
       // A nested call asked for an upgrade, or for more permits than exist.
-      LOCK_ARGUMENT: outer !== undefined && (key === 'pool' || key === 'doc'),
+      LOCK_ARGUMENT: call.around.map(permitsOf).some((held) => share.permits > Math.max(held, share.limit - held)),
       LOCK_LOST: outer?.lost !== undefined,
       // A caller with a long wait and a place in the queue retries instead.
-      LOCK_UNAVAILABLE: wait < LONG_WAIT_MS || maxWaiters !== undefined || outer !== undefined,
+      LOCK_UNAVAILABLE: this.isHindered(node, calledAt) && (wait < LONG_WAIT_MS || isCrowded || outer !== undefined),
     };
     return library.isLockError(error) && expected[error.code];
   }
 
-  /**
-   * Whether no harmful fault has occurred since a time. A cut connection counts for the rest of the run.
-   *
-   * @param {number} since
-   */
-  #isUndisturbedSince(since) {
-    if (this.world.mixed.storeFaults > 0) return false;
-    return this.#faults.every(({ kind, at }) => HARMLESS.includes(kind) || (kind !== 'cut' && at < since));
+  /** Whether a fault of its own node or key may have cost a call its place or its grant. @param {Call} call */
+  #mayLosePlace({ node, key, calledAt }) {
+    const { plan } = this.world;
+    return (
+      this.isHindered(node, calledAt) ||
+      this.#faults.some(
+        ({ kind, at, pick }) => !HARMLESS.includes(kind) && at >= calledAt && tamperedKey(plan, pick) === key,
+      )
+    );
+  }
+
+  /** When a grant lapses whose message the latest cut connection has lost. */
+  get #cutUntil() {
+    const cut = this.#faults.findLast(({ kind }) => kind === 'cut');
+    return (cut?.at ?? -Infinity) + this.world.library.port.GRANT_CONFIRM_MS;
+  }
+
+  /** When the faults between the nodes and their stores stop keeping keys locked. */
+  get #faultsEnd() {
+    const { plan, library } = this.world;
+    // A client that closes during a fault can't resend its releases, so its locks and grants stay until they expire.
+    const leaseMs = Math.max(library.port.GRANT_CONFIRM_MS, ...plan.ttls);
+    const closed = [...this.closedAt].filter(([node, at]) => this.isHindered(node, at));
+    const expiries = closed.map(([{ name }, at]) => Math.max(at, this.#hinderedUntil.get(name) ?? 0) + leaseMs);
+    return Math.max(this.#cutUntil, ...this.#hinderedUntil.values(), ...expiries);
   }
 
   get #faults() {
@@ -127,4 +208,9 @@ export class WaitingRules {
   #broken(kind, what) {
     this.world.violated(new Violation(kind, what));
   }
+}
+
+/** The permits of a lock's hold, which a downgrade lowers. @param {import('nestjs-redis-lock').LockHandle} lock */
+function permitsOf(lock) {
+  return Number(Reflect.get(lock, 'hold').share?.permits ?? 1);
 }

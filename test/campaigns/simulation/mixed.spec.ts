@@ -81,6 +81,109 @@ const MUTANTS: [fault: string, patch: Patch, violation: RegExp][] = [
   ],
 ];
 
+/** What the library does just beyond a limit that the rules allow for, and a seed in which that limit applies. */
+const BEYOND_LIMITS: [fault: string, find: string, put: string, violation: RegExp, seed: number][] = [
+  [
+    'admits one waiter too few',
+    '&& queue.waiterCount >= settings.maxWaiters',
+    '&& queue.waiterCount + 1 >= settings.maxWaiters',
+    /gets LockBusyError/,
+    1,
+  ],
+  [
+    'calls a free key busy',
+    'if (!isCrowded && !(queue.isBusy && settings.waitMs === 0))',
+    'if (!isCrowded && settings.waitMs !== 0)',
+    /gets LockBusyError/,
+    114,
+  ],
+  [
+    'times out early',
+    'this.limitMs = waitMs || Infinity;',
+    'this.limitMs = 0.9 * waitMs || Infinity;',
+    /gets LockTimeoutError/,
+    1,
+  ],
+  [
+    'times out late',
+    'this.limitMs = waitMs || Infinity;',
+    'this.limitMs = waitMs ? waitMs + 400 : Infinity;',
+    /ms too long/,
+    1,
+  ],
+  [
+    'notices an abort late',
+    'this.removeAbortListener = onAbort(signal, abort);',
+    'this.removeAbortListener = onAbort(signal, () => deadlines.schedule(200, abort));',
+    /ms too long/,
+    1,
+  ],
+  [
+    'refuses a nested call that just fits',
+    'held.permits + wanted.permits <= wanted.limit',
+    'held.permits + wanted.permits < wanted.limit',
+    /gets LockArgumentError/,
+    2,
+  ],
+  [
+    'blames a store that has recovered',
+    'if (!holder || unreachable) {',
+    'if (true) {',
+    /gets LockUnavailableError/,
+    51,
+  ],
+  [
+    'gives up a long wait after a fault',
+    'return isRetryable(reason) ? this.nextBackoffMs() : undefined;',
+    'return undefined;',
+    /gets LockUnavailableError/,
+    3,
+  ],
+  [
+    'refuses a short extension',
+    'async extend(hold, leaseMs) {',
+    "async extend(hold, leaseMs) { if (leaseMs < hold.settings.ttlMs) throw downgradeError('', '');",
+    /gets LockArgumentError/,
+    2,
+  ],
+  [
+    'polls late after a lock is deleted',
+    'this.wakeAt = at; this.timer = runInBackground',
+    'this.wakeAt = at += 1_000; this.timer = runInBackground',
+    /nobody holds/,
+    5,
+  ],
+  [
+    'polls late after a store fault',
+    'this.wakeAt = at; this.timer = runInBackground',
+    'this.wakeAt = at += 1_000; this.timer = runInBackground',
+    /nobody holds/,
+    143,
+  ],
+  [
+    'is unfair between store faults',
+    'byArrival.set(waiter, place)',
+    'byArrival.set(waiter, -place)',
+    /: fairness: /,
+    51,
+  ],
+  [
+    'waits too long for a release',
+    'settings.commandTimeoutMs - elapsedSince(sentAt);',
+    '1.5 * settings.commandTimeoutMs - elapsedSince(sentAt);',
+    /outlasts the command timeout/,
+    3,
+  ],
+  ['sets no cooldown', 'endOf(hold) - leaseNow(), minHoldMs - sinceMs', '0', /: minHold: /, 1],
+  [
+    'frees another key when a lock is deleted',
+    "if (!hold) this.grantNext(key); return { status: 'lost' };",
+    "if (!hold && token) this.holds.remove(key === 'a' ? 'b' : 'a'); if (!hold) this.grantNext(key); return { status: 'lost' };",
+    /: overlap: /,
+    6,
+  ],
+];
+
 describe('A simulation with mixed calls', () => {
   test('finds no broken rule in 100 seeds', async () => {
     const { code, figures } = await simulateSeeds(CAMPAIGN_SEED, 100, ...MIXED);
@@ -91,6 +194,13 @@ describe('A simulation with mixed calls', () => {
   for (const [fault, patch, violation] of MUTANTS) {
     testMutant(`detects a store that ${fault}`, patch, async (copy) => {
       const { figures } = await simulateSeeds(1, 300, ...MIXED, '--topology', 'memory', '--library', copy.folder);
+      expect(figures['broken rules']?.details).toEqual([expect.stringMatching(violation)]);
+    });
+  }
+
+  for (const [fault, find, put, violation, seed] of BEYOND_LIMITS) {
+    testMutant(`detects a library that ${fault}`, { find, put }, async (copy) => {
+      const { figures } = await simulateSeeds(seed, 1, ...MIXED, '--topology', 'memory', '--library', copy.folder);
       expect(figures['broken rules']?.details).toEqual([expect.stringMatching(violation)]);
     });
   }
