@@ -32,7 +32,7 @@ export class DeploymentLedger {
    * @type {{ version: Version, since: number, state: 'up' | 'down' | 'deleted' | 'removed' } | undefined}
    */
   calm;
-  /** Pauses and cooldowns. @type {Span[]} */
+  /** Pauses and cooldowns. @type {(Span & { isPause?: boolean })[]} */
   obstacles = [];
   /** @type {Run[]} */
   #runs = [];
@@ -106,9 +106,14 @@ export class DeploymentLedger {
       ...run,
       to: run.isLast || run.outcome === 'ok' ? run.to : run.to + NOTICE_MS,
     }));
-    const since = tick === undefined ? from : Math.min(from, tick - EPOCH_MS);
-    const isInTheWay = (/** @type {Span} */ span) => span.from - COMMANDS_MS <= to && since <= span.to + COMMANDS_MS;
-    if ([...runs, ...this.obstacles].some(isInTheWay)) return;
+    const dueAt = tick === undefined ? from : Math.min(from, tick - EPOCH_MS);
+    // A pause also stops a late call for a tick that it covers. Anything else must be in the way of the call itself.
+    const isInTheWay = (/** @type {DeploymentLedger['obstacles'][number]} */ span) =>
+      span.from - COMMANDS_MS <= to && (span.isPause ? dueAt : from) <= span.to + COMMANDS_MS;
+    const version = this.#settledVersion(from);
+    // A `minHold` of up to one period ends before the next tick.
+    const skipsNoTick = version?.kind === 'cron' && cooldownOf(version) <= version.period;
+    if ([...runs, ...this.obstacles.filter(({ isPause }) => isPause || !skipsNoTick)].some(isInTheWay)) return;
     this.#broken('vetoed', `the call at ${from.toFixed(0)} ms is skipped, with no run, pause or cooldown in its way`);
   }
 
@@ -118,11 +123,17 @@ export class DeploymentLedger {
    * @param {number} remainingMs of the cooldown that Redis has now
    */
   startCooldown(remainingMs) {
-    if (this.calm?.state !== 'up') return;
-    const { version, since } = this.calm;
-    const ownMs = cooldownOf(version);
-    if (remainingMs <= ownMs || this.now() < since + version.period + version.lateMs + NOTICE_MS) return;
+    const version = this.#settledVersion(this.now());
+    const ownMs = version ? cooldownOf(version) : Infinity;
+    if (remainingMs <= ownMs) return;
     this.#broken('cooldown', `${remainingMs} ms are left of a cooldown, and the deployed code sets ${ownMs} ms`);
+  }
+
+  /** The version that all nodes run, if each has made a call by a time. @param {number} at */
+  #settledVersion(at) {
+    if (this.calm?.state !== 'up') return undefined;
+    const { version, since } = this.calm;
+    return at < since + version.period + version.lateMs + NOTICE_MS ? undefined : version;
   }
 
   /**
@@ -153,7 +164,8 @@ export class DeploymentLedger {
     const last = this.#runs.findLast(({ from }) => from > this.#removedAt);
     if (last && (now < last.to + COMMANDS_MS || last.outcome === 'lost')) return undefined;
     if (state === 'down') {
-      const dueBy = Math.max(since, ...this.obstacles.map(({ to }) => to)) + 2 * version.period;
+      const dueBy =
+        Math.max(since, ...this.obstacles.map(({ to }) => to)) + (version.kind === 'cron' ? 1 : 2) * version.period;
       return now > dueBy + NOTICE_MS || undefined;
     }
     if (last?.outcome === 'failed') return last.isLast || undefined;

@@ -93,7 +93,7 @@ export class DeploymentWorld extends World {
       this.#version = /** @type {Version} */ (deployments.versions[version]);
       this.note(index, () => `STEP: ${kind} ${JSON.stringify(this.#version)}`);
       if (pauseMs > 0 && calls.calm && calls.calm.state !== 'removed') {
-        calls.obstacles.push({ from: scheduler.now - SKEW_MS, to: scheduler.now + pauseMs + SKEW_MS });
+        calls.obstacles.push({ from: scheduler.now - SKEW_MS, to: scheduler.now + pauseMs + SKEW_MS, isPause: true });
         await client.pauseTask(NAME, { until: `${pauseMs}ms` });
       }
       calls.calm = undefined;
@@ -185,7 +185,8 @@ export class DeploymentWorld extends World {
       await this.sleep(TAKE_OVER_MS);
       if (isActive()) this.calls.skipped({ from, to }, tick);
     } catch (error) {
-      const isLost = this.library.isLockError(error) && error.code === 'LOCK_LOST';
+      // These plans have no faults, so only a run that outlasts the drain loses its lock.
+      const isLost = this.library.isLockError(error) && Reflect.get(error, 'reason') === 'shutdown';
       if (error !== FAILURE && !isLost) this.violated(new Violation('unexpected', describe(error)));
     }
   }

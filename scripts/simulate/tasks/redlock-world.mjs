@@ -9,6 +9,9 @@ const NAME = 'export';
 /** How long a run can hold the lock before or after its work, in ms: the default `nodeTimeout`. */
 const SLACK_MS = 50;
 
+/** How long nodes retry after a split vote, in ms: about 2 s, and the round trips. */
+const RETRY_MS = 2_500;
+
 /** Long enough for the last tick to be retried and finish its run, in ms. */
 const SETTLE_MS = 30_000;
 
@@ -68,6 +71,9 @@ export class RedlockTaskWorld extends World {
       this.#task.kind === 'cron' ? other.tick === tick : run.start < other.start + this.#cooldownMs - SLACK_MS,
     );
     if (twin) this.violated(new Violation('twice', `${who} repeats the run from ${twin.start.toFixed(0)} ms`));
+    // A late run excuses the ticks that it overlaps, so its delay needs a limit.
+    if (run.start > tick + RETRY_MS)
+      this.violated(new Violation('late', `${who} begins at ${run.start.toFixed(0)} ms`));
     this.#runs.push(run);
     const token = this.library.currentLock().fencingToken;
     const section = this.ledger.enter({ key: NAME, who, machine, token, ...ALONE, isHeld: () => true });

@@ -16,12 +16,13 @@ import { Violation } from '../ledger.mjs';
  * @property {'overlapped' | 'switched off'} [explained] why the tick didn't run, according to the record
  * @property {boolean} [isRecorded] whether Redis recorded the tick's start. With the default options, a tick runs even
  *   if that write fails
+ * @property {boolean} [mayBeUnrecorded] whether a fault may have made that write fail
  * @property {boolean} [wasLeft] whether a node skipped the tick because another node had claimed it, with no run
  *   blocking it
  */
 
 /** How far apart the clocks of two new nodes are at most, in ms. */
-const SKEW_MS = 10_000;
+export const SKEW_MS = 10_000;
 
 /** Checks the outcome of each tick, using the runs, the events, and every record that Redis stores. */
 export class TickLedger {
@@ -33,13 +34,18 @@ export class TickLedger {
   record;
   /** @type {TaskSettings['pauses']} */
   pauses = [];
-  /** Whether clean shutdowns are the plan's only disruptions. */
-  isCalm = false;
+  /** When a node last saw that its job was stopped, by its clock. */
+  seenOffAt = 0;
   /** @type {Map<number, Fate>} */
   #fates = new Map();
 
-  /** @param {import('./plan.mjs').TaskPlan} task @param {(violation: Violation) => void} found */
-  constructor(task, found) {
+  /**
+   * @param {import('./plan.mjs').TaskPlan} task
+   * @param {(violation: Violation) => void} found
+   * @param {(tick: number) => boolean} isDisturbed whether a fault other than a clean shutdown has followed a tick
+   */
+  constructor(task, found, isDisturbed) {
+    this.isDisturbed = isDisturbed;
     this.task = task;
     this.found = found;
   }
@@ -63,7 +69,7 @@ export class TickLedger {
     // Nodes that start together each declare a new task by their own clock.
     const { period } = this.task;
     if (declared && this.first === Infinity) this.first = Math.ceil((declared.at + SKEW_MS) / period) * period;
-    this.switchedOff(stoppedAt);
+    this.switchedOff(Math.min(stoppedAt, this.seenOffAt));
     for (let tick = this.first; tick < (declared?.nextTick ?? 0); tick += period) {
       if (this.isPaused(tick)) this.of(tick).reported ??= 'paused';
     }
@@ -103,6 +109,7 @@ export class TickLedger {
     }
     if (!fate.isAskedFor) fate.finished?.forgotten('the tick runs again');
     fate.attempt = attempt;
+    fate.mayBeUnrecorded = this.isPlain && this.isDisturbed(tick);
   }
 
   /** Called when a node reports a run as abandoned. @param {number} tick @param {number} attempt */
@@ -152,9 +159,9 @@ export class TickLedger {
       if (this.of(tick).attempt > 0 && !this.#ranUnrecorded(tick))
         this.broken('false report', tick, 'is reported as missed after it ran');
       if (this.isPaused(tick)) this.broken('false report', tick, 'is reported as missed, although it was paused');
-      const { reported, wasLeft, explained } = this.isCalm ? this.of(tick) : {};
+      const { reported, wasLeft, explained } = this.isDisturbed(tick) ? {} : this.of(tick);
       if (reported === 'missed') this.broken('false report', tick, 'is reported as missed again');
-      if (explained) this.broken('false report', tick, 'is reported as missed during a run');
+      if (explained === 'overlapped') this.broken('false report', tick, 'is reported as missed during a run');
       if (wasLeft && this.isPlain) this.broken('dropped', tick, 'was left to a node that never ran it');
       this.of(tick).reported = 'missed';
     }
@@ -188,8 +195,8 @@ export class TickLedger {
 
   /** @param {number} tick */
   #ranUnrecorded(tick) {
-    const { attempt, isRecorded } = this.of(tick);
-    return this.isPlain && attempt > 0 && !isRecorded;
+    const { mayBeUnrecorded, isRecorded } = this.of(tick);
+    return mayBeUnrecorded && !isRecorded;
   }
 
   /** @param {string} kind @param {number} tick @param {string} what */

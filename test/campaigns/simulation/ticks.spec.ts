@@ -5,6 +5,8 @@ import { testMutant } from '../history/test-mutant.js';
 import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
 import { simulate, type Outcome } from './simulate.js';
 
+type Mutant = [what: string, find: string, put: string, violation: RegExp, seed?: number];
+
 async function simulateTicks(seed: number, ...args: string[]): Promise<Outcome> {
   return simulate('--ticks', '3000', '--seed', String(seed >>> 0), '--json', ...args);
 }
@@ -40,7 +42,7 @@ describe('The simulation of a scheduled task', () => {
   failsIf('the end of a run is not resent', REFUSAL_MUTANTS.endOfRunSentOnce, /: unrecorded: .* abandoned/, 4);
 
   // A seed is given where few plans can show the fault.
-  const mutants: [what: string, find: string, put: string, violation: RegExp, seed?: number][] = [
+  const mutants: Mutant[] = [
     [
       'nodes check too rarely',
       'initialMs: 500, maxMs: 5_000',
@@ -80,6 +82,86 @@ describe('The simulation of a scheduled task', () => {
     ['nodes ignore other schedules', 'Math.min(...this.expected.values())', 'Infinity', /: false alarm: /],
     ['nothing is ever overdue', 'due && !isTaken ? due : undefined', 'undefined', /: no alarm: /],
     ['attempts are not counted', '{ tick, attempt: attempt + 1 }', '{ tick, attempt: 2 }', /: attempts: /],
+    // These go just beyond a limit that the rules allow for, in a plan where it applies.
+    [
+      'a node keeps trying for too long after an outage',
+      'return tick + Math.min(OUTAGE_RETRY_MS,',
+      'return tick + 20_000 + Math.min(OUTAGE_RETRY_MS,',
+      /: late: /,
+      8,
+    ],
+    [
+      'a call during a run rejects',
+      'if (!isReasonToSkip(error))',
+      "if (!isReasonToSkip(error) || error.code === 'LOCK_BUSY')",
+      /: unexpected: LockBusyError/,
+      10,
+    ],
+    [
+      'a run goes unrecorded without a fault',
+      'this.recordStore = new TaskRecordStore(locks, name);',
+      "this.recordStore = new TaskRecordStore(locks, name); for (const how of ['tryWrite', 'writeEnd']) { const write = this.recordStore[how].bind(this.recordStore); this.recordStore[how] = async (lock, record, ...rest) => record.runs[0]?.tick % 7 === 0 || write(lock, record, ...rest); }",
+      /: silent: /,
+      2,
+    ],
+    [
+      'a late retry holds up a newer tick',
+      'open.retryAt <= now &&',
+      'open.retryAt + 20_000 <= now &&',
+      /could have begun/,
+      163,
+    ],
+    [
+      'a crash blocks the task beyond its ttl',
+      '{ ...options, wait: waitFor }',
+      '{ ...options, wait: waitFor, ttl: options.ttl + 60_000 }',
+      /could have begun/,
+      230,
+    ],
+    [
+      'a run hides ticks after its end',
+      'until: at + lastedMs + 1 }',
+      'until: at + lastedMs + 10_000 }',
+      /: silent: /,
+      4,
+    ],
+    [
+      'a pause hides ticks after its end',
+      '[...settings.pauses, ...runs]',
+      '[...settings.pauses.map(({ since, until }) => ({ since, until: until + 30_000 || undefined })), ...runs]',
+      /: silent: /,
+      86,
+    ],
+    [
+      'a stopped job hides ticks after its restart',
+      'const stoppedAt = trusted(settings.stoppedAt, now);',
+      'const stoppedAt = trusted(settings.stoppedAt && settings.stoppedAt + 30_000, now);',
+      /: silent: /,
+      100,
+    ],
+    [
+      'a report is repeated without a crash',
+      'reporter.reportProblems(problems, reported);',
+      'reporter.reportProblems([...problems, ...problems], reported);',
+      /missed again/,
+      26,
+    ],
+    ['a cooldown of one period skips a tick', 'Math.min(minHoldMs, longestMs)', 'minHoldMs', /: vetoed: /, 6],
+    [
+      'a cron job becomes overdue a period late',
+      'ifPassed(Math.max(resumedAt, record.open?.retryAt ?? dueAt))',
+      'ifPassed(Math.max(resumedAt, record.open?.retryAt ?? dueAt + (periodMs ? 0 : 60_000)))',
+      /: no alarm: /,
+      186,
+    ],
+    [
+      'a run loses its lock without a shutdown',
+      'onWorkReturned(lock.scope); warnIfUnsubscribed',
+      "if (lock.hold.heldMs > 20_000) lock.hold.lose('taken'); onWorkReturned(lock.scope); warnIfUnsubscribed",
+      /: unexpected: LockLostError/,
+      3,
+    ],
+    ['a late retry makes a call skip', 'open.retryAt <= now &&', 'open.retryAt + 30_000 <= now &&', /: vetoed: /, 84],
   ];
   for (const [what, find, put, violation, seed] of mutants) failsIf(what, { find, put }, violation, seed);
 });
@@ -102,4 +184,30 @@ describe('The simulation of a scheduled task on Redlock', () => {
     1,
     ...redlock,
   );
+
+  const mutants: Mutant[] = [
+    [
+      'a split vote delays a run too long',
+      'initialMs: 20, maxMs: 500 }',
+      'initialMs: 4_000, maxMs: 4_000 }',
+      /: late: /,
+      2,
+    ],
+    [
+      'a run keeps its lock after its work',
+      'onWorkReturned(lock.scope); warnIfUnsubscribed',
+      'await new Promise((resolve) => locks.engine.deps.deadlines.schedule(200, resolve)); onWorkReturned(lock.scope); warnIfUnsubscribed',
+      /: dropped: /,
+      2,
+    ],
+    [
+      'a cooldown outlasts the interval',
+      'return Math.floor(periodMs - freeMs);',
+      'return periodMs + 100;',
+      /: dropped: /,
+      1,
+    ],
+    ['an interval has no cooldown', 'return Math.floor(periodMs - freeMs);', 'return 0;', /: twice: /, 13],
+  ];
+  for (const [what, find, put, violation, seed] of mutants) failsIf(what, { find, put }, violation, seed, ...redlock);
 });
