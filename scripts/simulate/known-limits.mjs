@@ -36,12 +36,14 @@ export class KnownLimits {
     this.world = world;
   }
 
-  /** A published message is lost. @param {string} message */
-  lose(message) {
+  /** A published message is lost. @param {Server} server @param {string} message */
+  lose(server, message) {
+    // A Redlock's waiters need no hint, since they also retry with their backoff.
+    if (this.world.plan.topology === 'redlock') return;
+    this.world.network.trouble(server, 0);
     const [, token, member] = /^(\d+)(?:\*\d+)? (\S+) /.exec(message) ?? [];
     const at = this.world.scheduler.now;
-    // A Redlock's hint has the token 0.
-    if (member && token !== '0') this.#lostGrants.push({ member, token: Number(token), at, isPassedOver: false });
+    if (member) this.#lostGrants.push({ member, token: Number(token), at, isPassedOver: false });
   }
 
   /**
@@ -88,11 +90,12 @@ export class KnownLimits {
 
   /** Whether a holder may have no caller. @param {Server} server @param {import('./key-state.mjs').Holder} holder */
   excusesHolder(server, { member, token, expiresAt }) {
+    const lapsedBefore = this.world.scheduler.now - this.world.library.port.GRANT_CONFIRM_MS;
     return (
       this.#revived.has(member) ||
       this.#refused.has(idOf(server, member)) ||
       expiresAt <= (this.#staleUntil.get(idOf(server, member)) ?? 0) ||
-      this.#recentGrants().some((grant) => grant.isPassedOver && grant.member === member && grant.token === token)
+      this.#recentGrants().some((grant) => grant.isPassedOver && grant.token === token && grant.at > lapsedBefore)
     );
   }
 

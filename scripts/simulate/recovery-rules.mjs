@@ -100,7 +100,7 @@ export class RecoveryRules {
     // A process that shuts down or crashes is in the way of no command.
     const faults = plan.faults.filter(({ at, kind }) => at <= scheduler.now && kind !== 'replace' && kind !== 'crash');
     const ends = faults.map(({ at }) => at + FAULT_MS);
-    return Math.max(interruptedUntil, ledger.hinderedUntil, network.troubledUntil, ...ends);
+    return Math.max(interruptedUntil, ledger.hinderedUntil, ...network.troubledUntil.values(), ...ends);
   }
 
   /** Whether every command since then must have had its reply in time. @param {number} time in ms of true time */

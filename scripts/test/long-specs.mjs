@@ -7,7 +7,7 @@ const LONG = [
   'campaigns/chaos',
   'campaigns/history',
   'campaigns/siege',
-  'campaigns/simulation/(mixed|proof|redis|simulation|ticks)',
+  'campaigns/simulation/(mixed|proof|recovery|redis|simulation|ticks)',
   'cli/conformance-rules',
   'engine/promises/other-stores',
   'simpler-locks',

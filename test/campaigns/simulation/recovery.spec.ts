@@ -1,0 +1,171 @@
+import { describe, expect, test } from '@jest/globals';
+import { planOf } from '../../../scripts/simulate/plan.mjs';
+import type { Patch } from '../history/patched-copy.js';
+import { testMutant } from '../history/test-mutant.js';
+import { simulate, simulateSeeds } from './simulate.js';
+
+interface Scene {
+  readonly topology?: 'single' | 'redlock';
+  /** The aimed faults, which take turns, one every 12 s. */
+  readonly aims?: [kind: string, script: string, ms: number, reach?: number][];
+  /** The kind of a random fault that comes every 12 s. */
+  readonly fault?: string;
+  readonly permits?: number;
+  /** Per process. With more than one, a key is seldom free. */
+  readonly callers?: number;
+  readonly operations?: string[];
+}
+
+/** A minute of batches, with only the faults that put one excuse in force. */
+function planFor(scene: Scene, seed: number) {
+  const { topology = 'single', aims = [], fault, permits = 1, callers = 2, operations = ['batch'] } = scene;
+  const times = [1_000, 13_000, 25_000, 37_000, 49_000];
+  const volleys = times.flatMap((at, index) => {
+    const [kind, script, ms, reach = 1] = aims[index % aims.length] ?? [];
+    return kind ? [{ at, aims: [{ kind, script, ms, reach, on: 'command', nth: 1 }] }] : [];
+  });
+  const faults = fault
+    ? times.map((at, index) => ({ at: at + 6_000, kind: fault, pick: index / times.length, share: 0.6 }))
+    : [];
+  const calm = { clients: 3, callers, keys: 1, slow: 0, lateGrants: 0, aheadMs: 0, clockError: 0 };
+  const aimed = { paceMs: operations.includes('batch') ? 3_000 : 300, permits, volleys, nodeTimeout: 50 };
+  return {
+    ...planOf(seed, topology),
+    ...calm,
+    ...(topology === 'redlock' && { servers: 3 }),
+    ms: 60_000,
+    ttls: [30_000],
+    operations,
+    faults,
+    aimed,
+  };
+}
+
+/** An excuse, what the library does wrong just outside it, the scene, a seed that shows it, and the rule that it breaks. */
+const MUTANTS: [excuse: string, fault: string, patch: Patch, scene: Scene, seed: number, violation?: string][] = [
+  [
+    'the poll after a fault',
+    'resends a release late',
+    { find: 'const pauseMs = backoffDelay(failures++,', put: 'const pauseMs = 3_000 + backoffDelay(failures++,' },
+    { aims: [['server restarts', 'release', 2_100]] },
+    1,
+  ],
+  [
+    'a lost message',
+    'polls late',
+    { find: 'Math.max(0, at - time.now())', put: 'Math.max(0, at - time.now()) + 500' },
+    { aims: [['lost messages', 'release', 100]] },
+    3,
+  ],
+  [
+    'a lost grant that is passed over',
+    'lets it lapse late',
+    { find: 'add(name, ${GRANT_CONFIRM_MS}, true)', put: 'add(name, ${GRANT_CONFIRM_MS + 500}, true)' },
+    { aims: [['lost messages', 'release', 5_000]], permits: 10 },
+    26,
+  ],
+  [
+    'a stale attempt',
+    'runs it after its deadline',
+    { find: "if now > tonumber(ARGV[3]) then return {'late', text(now)} end ${COUNT}", put: '${COUNT}' },
+    { aims: [['stall', 'acquire', 5_000]], permits: 10 },
+    1,
+  ],
+  [
+    'a dead holder',
+    'keeps its lock beyond the ttl',
+    { find: 'length = tonumber(length)', put: 'length = tonumber(length) + 5000' },
+    { fault: 'crash' },
+    1,
+  ],
+  [
+    'a dead waiter',
+    'grants to it although it is known to be gone',
+    { find: "permits and (mark == '${UNSEEN}' or listeners(inbox) ~= 0)", put: 'permits' },
+    { fault: 'crash', permits: 2 },
+    1,
+  ],
+  [
+    'a waiter that a failover revives',
+    'leaves a live one in the queue',
+    { find: "'confirming' || isQueued ||", put: "'confirming' ||" },
+    { fault: 'failover', permits: 10 },
+    1,
+  ],
+  [
+    'a holder that a failover revives',
+    'resends no release to the new master',
+    { find: 'if (this.stopped || elapsedSince(since) >=', put: 'if (first || elapsedSince(since) >=' },
+    { fault: 'failover', permits: 10 },
+    2,
+  ],
+  [
+    'a client that closes while it is cut off',
+    'keeps its locks on the servers that it can reach',
+    { find: "isLast && error.reason !== 'taken'", put: "isLast && error.reason === 'expired'" },
+    { topology: 'redlock', aims: [['server restarts', 'acquire', 11_000, 0.2]], fault: 'replace' },
+    9,
+  ],
+  ['a hand-over', 'goes on with it for longer', { find: 'HAND_OVER_MS = 50', put: 'HAND_OVER_MS = 300' }, {}, 1, 'ttl'],
+  [
+    "a closed holder's cooldown",
+    "wakes nobody after an open one's",
+    { find: 'if (keptMs > POLL_CAP_MS ||', put: 'if (true ||' },
+    { operations: ['minHold', 'listen'], callers: 1 },
+    1,
+  ],
+  [
+    'a split vote',
+    'ignores the hint of a release',
+    { find: 'this.receivers.get(member)?.onWakeUp?.();', put: '' },
+    { topology: 'redlock', operations: ['plain'], callers: 1 },
+    1,
+  ],
+  [
+    'a lost hint',
+    'backs off for longer',
+    { find: 'return backoffDelay(this.retryCount++,', put: 'return 1_500 + backoffDelay(this.retryCount++,' },
+    { topology: 'redlock', aims: [['lost messages', 'release', 11_000]], callers: 1 },
+    4,
+  ],
+  [
+    'a release that a Redlock server refuses',
+    'forgets one that a server has missed',
+    { find: 'for (const send of missed) send();', put: '' },
+    { topology: 'redlock', aims: [['server restarts', 'release', 2_000, 0.2]], fault: 'outage' },
+    1,
+  ],
+  [
+    "a minority's outage",
+    'leaves a majority locked for no caller',
+    {
+      find: 'cancellations.cancel(member);',
+      put: "if (servers.all.some((each) => !each.isReady)) return Promise.resolve({ status: 'released' });",
+    },
+    { topology: 'redlock', aims: [['server stops', 'acquire', 11_000, 0.2]] },
+    1,
+  ],
+];
+
+describe('The rules for the time after a fault', () => {
+  for (const [what, topology, seed] of [
+    ['a lost grant whose process polls for another waiter', 'single', 2_016],
+    ['a stale attempt that queues its member again', 'single', 192_058],
+    ['a waiter that a failover brings back', 'single', 811_385],
+    ['a release that a Redlock server refuses', 'redlock', 3_459],
+  ] as const) {
+    test(`excuse ${what}`, async () => {
+      const { figures } = await simulateSeeds(seed, 1, '--topology', topology, '--json');
+      expect(figures['broken rules']?.details).toEqual([]);
+    }, 60_000);
+  }
+
+  for (const [excuse, fault, patch, scene, seed, violation = 'free key'] of MUTANTS) {
+    testMutant(`excuse ${excuse}, but not a library that ${fault}`, patch, async (copy) => {
+      const args = ['--json', '--plan', JSON.stringify(planFor(scene, seed))];
+      const [right, wrong] = [await simulate(...args), await simulate(...args, '--library', copy.folder)];
+      expect(right.figures['broken rules']?.details).toEqual([]);
+      expect(wrong.figures['broken rules']?.details[0]).toMatch(new RegExp(`^${violation}: `));
+    });
+  }
+});
