@@ -200,7 +200,7 @@ describe('A simulation with mixed calls', () => {
 
   for (const [fault, find, put, violation, seed] of BEYOND_LIMITS) {
     testMutant(`detects a library that ${fault}`, { find, put }, async (copy) => {
-      const { figures } = await simulateSeeds(seed, 1, ...MIXED, '--topology', 'memory', '--library', copy.folder);
+      const { figures } = await simulateSeeds(seed, 300, ...MIXED, '--topology', 'memory', '--library', copy.folder);
       expect(figures['broken rules']?.details).toEqual([expect.stringMatching(violation)]);
     });
   }
