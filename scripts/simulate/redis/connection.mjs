@@ -26,6 +26,10 @@ class Stream {
     this.close = close;
   }
 
+  get writable() {
+    return !this.destroyed;
+  }
+
   cork() {}
 
   uncork() {}

@@ -160,6 +160,11 @@ describe('The rules for the time after a fault', () => {
     }, 60_000);
   }
 
+  test('hold if all Redlock servers break at once, during an attempt that must be undone', async () => {
+    const { figures } = await simulateSeeds(3_100_581, 1, '--topology', 'redlock', '--json');
+    expect(figures['broken rules']?.details).toEqual([]);
+  }, 60_000);
+
   for (const [excuse, fault, patch, scene, seed, violation = 'free key'] of MUTANTS) {
     testMutant(`excuse ${excuse}, but not a library that ${fault}`, patch, async (copy) => {
       const args = ['--json', '--plan', JSON.stringify(planFor(scene, seed))];

@@ -82,6 +82,21 @@ describeWithRedisServer('Redlock with failing servers', () => {
     await servers.expectNothingLeft();
   });
 
+  test('resends an undo that meets a socket that has ended, but is not closed yet', async () => {
+    const store = await servers.store({ nodeTimeoutMs: 60_000 });
+    const { stream } = store['deps'].servers.all[4]!['redis'];
+    for (const server of servers.servers.slice(0, 3)) server.pause();
+    const attempt = store.acquire({ key: 'k', member: 'm#1', leaseMs: 60_000, withinMs: 60_000 });
+    await waitFor(async () => (await servers.redis[4]!.exists(servers.redisKey('k'))) === 1);
+    // A paused server doesn't close its side.
+    servers.servers[4]?.pause();
+    stream.end();
+    // The attempt fails when its silent connections are dropped.
+    expect(await rejection(attempt)).toBeInstanceOf(LockUnavailableError);
+    for (const server of servers.servers) server.resume();
+    await waitFor(async () => (await servers.redis[4]!.exists(servers.redisKey('k'))) === 0);
+  });
+
   test('never returns a lock whose lease expired while slow servers replied, and frees it everywhere', async () => {
     const proxies = await Promise.all(servers.servers.map(async ({ port }) => Network.to(port)));
     try {
