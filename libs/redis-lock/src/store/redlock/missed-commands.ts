@@ -37,7 +37,7 @@ export class MissedCommands {
    */
   sendInOrder(server: RedisConnection, run: () => Promise<unknown>): void {
     const again = (): void => this.sendInOrder(server, run);
-    if (server.isWritable) run().catch(() => server.isWritable || again());
+    if (server.isWritable) run().catch(() => server.isReady || again());
     else this.defer(server, MAX_IN_ORDER, again);
   }
 
