@@ -1,4 +1,5 @@
 import { clientOf, deafWaitersOn, holdersOn, waitersOn } from './key-state.mjs';
+import { TIMEOUT_MS } from './recovery-rules.mjs';
 
 /**
  * @typedef {import('./redis/server.mjs').RedisServer} Server
@@ -20,8 +21,8 @@ const idOf = ({ machine }, member) => `${machine.name} ${member}`;
 export class KnownLimits {
   /** @type {LostGrant[]} */
   #lostGrants = [];
-  /** The members whose release or undo has run, by `idOf`. @type {Set<string>} */
-  #released = new Set();
+  /** When each member's latest release or undo ran, by `idOf`, in ms of true time. @type {Map<string, number>} */
+  #releasedAt = new Map();
   /** Those of them that a Redlock server has refused. @type {Set<string>} */
   #refused = new Set();
   /** When the lease that a stale attempt asked for ends, in ms of the server's clock. @type {Map<string, number>} */
@@ -55,6 +56,7 @@ export class KnownLimits {
    */
   see({ isOpen, server }, script, args) {
     const isRedlock = this.world.plan.topology === 'redlock';
+    const { now } = this.world.scheduler;
     for (const member of waitersOn(server)) this.#deaf.delete(member);
     for (const member of isRedlock ? [] : deafWaitersOn(server)) this.#deaf.add(member);
     // A member's own command needs no inbox.
@@ -63,7 +65,7 @@ export class KnownLimits {
       const [member = ''] = owner.split('/');
       const id = idOf(server, member);
       if (/release|undo/.test(name)) {
-        this.#released.add(id);
+        this.#releasedAt.set(id, now);
         if (isRedlock && server.refusal && server.refusal !== 'OOM') this.#refused.add(id);
       }
       // With a token, a release leaves the queue alone, and a hold under another token.
@@ -71,10 +73,12 @@ export class KnownLimits {
       if (!name.endsWith('acquire')) continue;
       for (const grant of this.#recentGrants())
         grant.isPassedOver ||= grant.member !== member && clientOf(grant.member) === clientOf(member);
-      if (isOpen || !this.#released.has(id)) continue;
+      // Setting the server's clock back puts off the deadline.
+      const windowMs = server.steppedMs ? Infinity : TIMEOUT_MS;
+      if (isOpen || now - (this.#releasedAt.get(id) ?? -Infinity) >= windowMs) continue;
       // On Redlock, the proposed token comes first.
       const [leaseMs, notAfterUs] = rest.slice(isRedlock ? 1 : 0);
-      server.tick(this.world.scheduler.now);
+      server.tick(now);
       const { nowUs, nowMs } = server.data;
       if (nowUs <= Number(notAfterUs)) this.#staleUntil.set(id, nowMs + Number(leaseMs));
     }

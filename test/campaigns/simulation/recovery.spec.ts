@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { planOf } from '../../../scripts/simulate/plan.mjs';
+import { planOf, type Plan } from '../../../scripts/simulate/plan.mjs';
 import type { Patch } from '../history/patched-copy.js';
 import { testMutant } from '../history/test-mutant.js';
 import { simulate, simulateSeeds } from './simulate.js';
@@ -14,11 +14,14 @@ interface Scene {
   /** Per process. With more than one, a key is seldom free. */
   readonly callers?: number;
   readonly operations?: string[];
+  readonly paceMs?: number;
+  readonly changes?: Partial<Plan>;
 }
 
 /** A minute of batches, with only the faults that put one excuse in force. */
 function planFor(scene: Scene, seed: number) {
   const { topology = 'single', aims = [], fault, permits = 1, callers = 2, operations = ['batch'] } = scene;
+  const { paceMs = operations.includes('batch') ? 3_000 : 300 } = scene;
   const times = [1_000, 13_000, 25_000, 37_000, 49_000];
   const volleys = times.flatMap((at, index) => {
     const [kind, script, ms, reach = 1] = aims[index % aims.length] ?? [];
@@ -28,7 +31,7 @@ function planFor(scene: Scene, seed: number) {
     ? times.map((at, index) => ({ at: at + 6_000, kind: fault, pick: index / times.length, share: 0.6 }))
     : [];
   const calm = { clients: 3, callers, keys: 1, slow: 0, lateGrants: 0, aheadMs: 0, clockError: 0 };
-  const aimed = { paceMs: operations.includes('batch') ? 3_000 : 300, permits, volleys, nodeTimeout: 50 };
+  const aimed = { paceMs, permits, volleys, nodeTimeout: 50 };
   return {
     ...planOf(seed, topology),
     ...calm,
@@ -38,8 +41,11 @@ function planFor(scene: Scene, seed: number) {
     operations,
     faults,
     aimed,
+    ...scene.changes,
   };
 }
+
+const POLLS_LATE: Patch = { find: 'Math.max(0, at - time.now())', put: 'Math.max(0, at - time.now()) + 500' };
 
 /** An excuse, what the library does wrong just outside it, the scene, a seed that shows it, and the rule that it breaks. */
 const MUTANTS: [excuse: string, fault: string, patch: Patch, scene: Scene, seed: number, violation?: string][] = [
@@ -50,13 +56,7 @@ const MUTANTS: [excuse: string, fault: string, patch: Patch, scene: Scene, seed:
     { aims: [['server restarts', 'release', 2_100]] },
     1,
   ],
-  [
-    'a lost message',
-    'polls late',
-    { find: 'Math.max(0, at - time.now())', put: 'Math.max(0, at - time.now()) + 500' },
-    { aims: [['lost messages', 'release', 100]] },
-    3,
-  ],
+  ['a lost message', 'polls late', POLLS_LATE, { aims: [['lost messages', 'release', 100]] }, 3],
   [
     'a lost grant that is passed over',
     'lets it lapse late',
@@ -69,6 +69,20 @@ const MUTANTS: [excuse: string, fault: string, patch: Patch, scene: Scene, seed:
     'runs it after its deadline',
     { find: "if now > tonumber(ARGV[3]) then return {'late', text(now)} end ${COUNT}", put: '${COUNT}' },
     { aims: [['stall', 'acquire', 5_000]], permits: 10 },
+    1,
+  ],
+  [
+    'a stale attempt',
+    'gives it a late deadline',
+    { find: 'server.clock.timeAfter(left, at)', put: 'server.clock.timeAfter(left + 5_000, at)' },
+    { aims: [['stall', 'acquire', 5_000]], permits: 10 },
+    1,
+  ],
+  [
+    'a dead holder with a short lease',
+    'keeps its lock beyond the ttl',
+    { find: 'length = tonumber(length)', put: 'length = tonumber(length) + 3000' },
+    { fault: 'crash', changes: { ttls: [2_500] } },
     1,
   ],
   [
@@ -113,6 +127,13 @@ const MUTANTS: [excuse: string, fault: string, patch: Patch, scene: Scene, seed:
     { find: 'if (keptMs > POLL_CAP_MS ||', put: 'if (true ||' },
     { operations: ['minHold', 'listen'], callers: 1 },
     1,
+  ],
+  [
+    "a closed holder's cooldown",
+    'polls late',
+    POLLS_LATE,
+    { operations: ['minHold', 'listen'], changes: { clients: 2, ms: 400 }, paceMs: 20 },
+    44,
   ],
   [
     'a split vote',
