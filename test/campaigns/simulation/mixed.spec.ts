@@ -82,7 +82,14 @@ const MUTANTS: [fault: string, patch: Patch, violation: RegExp][] = [
 ];
 
 /** What the library does just beyond a limit that the rules allow for, and a seed in which that limit applies. */
-const BEYOND_LIMITS: [fault: string, find: string, put: string, violation: RegExp, seed: number][] = [
+const BEYOND_LIMITS: [
+  fault: string,
+  find: string,
+  put: string,
+  violation: RegExp,
+  seed: number,
+  topology?: 'single',
+][] = [
   [
     'admits one waiter too few',
     '&& queue.waiterCount >= settings.maxWaiters',
@@ -182,6 +189,134 @@ const BEYOND_LIMITS: [fault: string, find: string, put: string, violation: RegEx
     /: overlap: /,
     6,
   ],
+  [
+    'answers a single attempt late',
+    'if (!this.shouldQueue) return this.refuse(reply);',
+    'if (!this.shouldQueue) return void time.setTimeout(() => this.refuse(reply), 250);',
+    /ms too long/,
+    1,
+  ],
+  [
+    'retries a single attempt too late',
+    'return this.retryPolicy.nextDelayMs(reason);',
+    'return this.retryPolicy.nextDelayMs(reason) && 2_100;',
+    /ms too long/,
+    12,
+  ],
+  [
+    'rejects waiters late when it closes',
+    "this.state = 'draining';",
+    "await new Promise((resolve) => time.setTimeout(resolve, 100)); this.state = 'draining';",
+    /ms too long/,
+    1,
+  ],
+  [
+    'lets a nested call give up late after a fault',
+    'await handle.release(); throw error; } } isHoldOn',
+    'await new Promise((resolve) => request.deadlines.schedule(600, resolve)); await handle.release(); throw error; } } isHoldOn',
+    /ms too long/,
+    624,
+  ],
+  [
+    'waits too long for a release when it closes',
+    'const withCommandTimeout = createCommandTimeout(deadlines, settings.commandTimeoutMs);',
+    'const timed = createCommandTimeout(deadlines, settings.commandTimeoutMs); const withCommandTimeout = (...args) => timed(...args).finally(() => this.isShuttingDown && new Promise((resolve) => time.setTimeout(resolve, 1_050)));',
+    /outlasts the command timeout/,
+    1,
+  ],
+  [
+    'reports a timeout as an abort',
+    'this.stop(this.waiting.createTimeoutError(this.elapsedMs));',
+    'this.stop(new LockAbortedError(this.key.text));',
+    /gets LockAbortedError/,
+    1,
+  ],
+  [
+    'refuses a call as if it were closing',
+    "return state === 'draining' ? isNested : state !== 'closed';",
+    "return state === 'open' && !isNested;",
+    /gets LockShutdownError/,
+    1,
+  ],
+  [
+    'calls a held lock lost when it is re-entered',
+    'await this.adjustLease(hold, request);',
+    "throw Object.assign(new LockArgumentError('not lost', ''), { code: 'LOCK_LOST' });",
+    /gets .* not lost/,
+    1,
+  ],
+  [
+    'calls a held lock lost when it is extended',
+    'async extend(hold, leaseMs) {',
+    "async extend(hold, leaseMs) { if (leaseMs < hold.settings.ttlMs) throw Object.assign(downgradeError('', 'not lost'), { code: 'LOCK_LOST' });",
+    /: not lost/,
+    10,
+  ],
+  [
+    'fails an extension without a fault',
+    'async extend(hold, leaseMs) {',
+    'async extend(hold, leaseMs) { if (leaseMs > hold.settings.ttlMs) await this.deps.withCommandTimeout(hold.key.text, new Promise(() => {}), 1);',
+    /LockUnavailableError/,
+    51,
+  ],
+  [
+    'refuses to downgrade a sole writer',
+    'if (hold.entries > 1) throw downgradeError',
+    'if (hold.entries > 0) throw downgradeError',
+    /cannot be downgraded/,
+    2,
+  ],
+  [
+    'polls late after a lease has run out',
+    'this.wakeAt = at; this.timer = runInBackground',
+    'this.wakeAt = at += 2_000; this.timer = runInBackground',
+    /nobody holds/,
+    177,
+  ],
+  [
+    'keeps a lost grant for too long',
+    'const expiresAt = leaseNow() + GRANT_CONFIRM_MS;',
+    'const expiresAt = leaseNow() + 2 * GRANT_CONFIRM_MS;',
+    /nobody holds/,
+    1010,
+  ],
+  [
+    'leaves too long a lease behind when it closes during a fault',
+    'leaseMs: demand.leaseMs, share: this.share,',
+    'leaseMs: demand.leaseMs + 5_000, share: this.share,',
+    /nobody holds/,
+    7,
+  ],
+  [
+    'is unfair before and after a deleted queue',
+    'byArrival.set(waiter, place)',
+    'byArrival.set(waiter, -place)',
+    /: fairness: /,
+    79,
+  ],
+  [
+    'lets a single attempt pass the queue',
+    'if (this.queues.size(key) === 0 && this.hasRoomFor(key, share))',
+    'if ((!queue || this.queues.size(key) === 0) && this.hasRoomFor(key, share))',
+    /: fairness: /,
+    20,
+  ],
+  [
+    'blames a connection that has recovered',
+    'if (!holder || unreachable) {',
+    'if (true) {',
+    /gets LockUnavailableError/,
+    51,
+    'single',
+  ],
+  [
+    'is unfair after the server has lost its scripts',
+    'queue: canQueue ? { arrival: this.arrival,',
+    'queue: canQueue ? { arrival: this.arrival ?? Math.floor(1e9 - at.monotonic),',
+    /: fairness: /,
+    289,
+    'single',
+  ],
 ];
 
 describe('A simulation with mixed calls', () => {
@@ -198,9 +333,9 @@ describe('A simulation with mixed calls', () => {
     });
   }
 
-  for (const [fault, find, put, violation, seed] of BEYOND_LIMITS) {
+  for (const [fault, find, put, violation, seed, topology = 'memory'] of BEYOND_LIMITS) {
     testMutant(`detects a library that ${fault}`, { find, put }, async (copy) => {
-      const { figures } = await simulateSeeds(seed, 300, ...MIXED, '--topology', 'memory', '--library', copy.folder);
+      const { figures } = await simulateSeeds(seed, 300, ...MIXED, '--topology', topology, '--library', copy.folder);
       expect(figures['broken rules']?.details).toEqual([expect.stringMatching(violation)]);
     });
   }
