@@ -320,6 +320,11 @@ const BEYOND_LIMITS: [
 ];
 
 describe('A simulation with mixed calls', () => {
+  test('lets the members hash of a deleted lock expire', async () => {
+    const { figures } = await simulateSeeds(1_638, 1, ...MIXED);
+    expect(figures['broken rules']?.details).toEqual([]);
+  }, 60_000);
+
   test('finds no broken rule in 100 seeds', async () => {
     const { code, figures } = await simulateSeeds(CAMPAIGN_SEED, 100, ...MIXED);
     expect({ code, broken: figures['broken rules']?.details }).toEqual({ code: 0, broken: [] });

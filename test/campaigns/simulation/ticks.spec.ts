@@ -39,6 +39,11 @@ describe('The simulation of a scheduled task', () => {
     }
   }, 600_000);
 
+  test('lets the next run report a missed tick', async () => {
+    const { figures } = await simulate('--ticks', '1', '--seed', '21866', '--json');
+    expect(figures['broken rules']?.details).toEqual([]);
+  }, 60_000);
+
   failsIf('the end of a run is not resent', REFUSAL_MUTANTS.endOfRunSentOnce, /: unrecorded: .* abandoned/, 4);
 
   // A seed is given where few plans can show the fault.
