@@ -37,6 +37,7 @@ export class MissedCommands {
    */
   sendInOrder(server: RedisConnection, run: () => Promise<unknown>): void {
     const again = (): void => this.sendInOrder(server, run);
+    // A failure is judged by `isReady`: READONLY ends the socket too, and resending that command would loop.
     if (server.isWritable) run().catch(() => server.isReady || again());
     else this.defer(server, MAX_IN_ORDER, again);
   }
