@@ -4,14 +4,17 @@ import { EPOCH_MS } from '../world/world.mjs';
 /**
  * @typedef {import('./deployment-plan.mjs').Version} Version
  * @typedef {{ from: number, to: number }} Span in ms of true time
- * @typedef {Span & { tick: number | undefined, isLast: boolean, outcome?: 'ok' | 'failed' | 'lost' }} Run
+ * @typedef {Span & { tick: number | undefined, attempt: number, isLast: boolean, outcome?: 'ok' | 'failed' | 'lost' }} Run
  */
 
 /** The maximum skew of a node's clock, in ms. */
 export const SKEW_MS = 3_000;
 
+/** How late a run must be for its task to show as overdue, in ms. */
+const OVERDUE_MS = 10_000;
+
 /** How long it may take until a task shows as overdue, or until a node checks it, in ms. */
-const NOTICE_MS = 10_000 + 2 * SKEW_MS + 1_000;
+const NOTICE_MS = OVERDUE_MS + 2 * SKEW_MS + 1_000;
 
 /** How long the commands around a run take at most, in ms. */
 const COMMANDS_MS = 1_000;
@@ -24,6 +27,11 @@ function cooldownOf({ kind, period, options: { minHold = 0 } }) {
   return Math.max(minHold, kind === 'interval' ? 0.9 * period : 0);
 }
 
+/** Whether two spans meet, with the commands around them. @param {Span} one @param {Span} other */
+function overlaps(one, other) {
+  return one.from - COMMANDS_MS <= other.to && other.from <= one.to + COMMANDS_MS;
+}
+
 /** Checks a task that changes across deployments against what really happened. Never reads the task's record. */
 export class DeploymentLedger {
   /**
@@ -34,12 +42,12 @@ export class DeploymentLedger {
   calm;
   /** Pauses and cooldowns. @type {(Span & { isPause?: boolean })[]} */
   obstacles = [];
+  /** The ticks that a node with `catchUp` or `attempts` has reported as missed. @type {Set<number>} */
+  givenUp = new Set();
   /** @type {Run[]} */
   #runs = [];
-  /** The result of each tick that has fired. @type {Map<number, string>} */
+  /** The result of each tick that has been due. @type {Map<number, string>} */
   #ticks = new Map();
-  /** When the nodes were last all down. */
-  #downUntil = -1;
   #removedAt = -1;
   /** No run may begin before this, whichever of the deployed versions starts it. */
   #cooldownUntil = 0;
@@ -56,7 +64,7 @@ export class DeploymentLedger {
   }
 
   /** @param {number} tick */
-  fired(tick) {
+  due(tick) {
     if (!this.#ticks.has(tick)) this.#ticks.set(tick, 'not run, while deploying');
   }
 
@@ -78,7 +86,7 @@ export class DeploymentLedger {
       this.#broken('twice', `tick ${tick} runs again`);
     }
     /** @type {Run} */
-    const run = { from, to: Infinity, tick, isLast: attempt >= (version.options.attempts ?? 1) };
+    const run = { from, to: Infinity, tick, attempt, isLast: attempt >= (version.options.attempts ?? 1) };
     this.#runs.push(run);
     this.#cooldownUntil = Infinity;
     for (const each of [version, ...live]) this.deployed(each);
@@ -94,25 +102,27 @@ export class DeploymentLedger {
   }
 
   /**
-   * Checks that a call was skipped only because another node ran it, or a run, pause or cooldown blocked it.
+   * Checks that a call was skipped only because another node ran it or gave it up, or a run, pause or cooldown blocked it.
    *
    * @param {Span} call
    * @param {number} [tick]
    */
   skipped({ from, to }, tick) {
-    if (tick !== undefined && this.#runs.some((run) => run.tick === tick)) return;
+    if (tick !== undefined && (this.givenUp.has(tick) || this.#runs.some((run) => run.tick === tick))) return;
     // A pending retry takes priority over a tick that becomes due.
     const runs = this.#runs.map((run) => ({
       ...run,
       to: run.isLast || run.outcome === 'ok' ? run.to : run.to + NOTICE_MS,
     }));
-    const dueAt = tick === undefined ? from : Math.min(from, tick - EPOCH_MS);
+    const dueAt = tick === undefined ? from : tick - EPOCH_MS;
     // A pause also stops a late call for a tick that it covers. Anything else must be in the way of the call itself.
     const isInTheWay = (/** @type {DeploymentLedger['obstacles'][number]} */ span) =>
-      span.from - COMMANDS_MS <= to && (span.isPause ? dueAt : from) <= span.to + COMMANDS_MS;
+      overlaps(span, { from, to }) || (span.isPause && overlaps(span, { from: dueAt, to: dueAt }));
     const version = this.#settledVersion(from);
-    // A `minHold` of up to one period ends before the next tick.
-    const skipsNoTick = version?.kind === 'cron' && cooldownOf(version) <= version.period;
+    // A `minHold` of up to one period ends before the next tick, but a retry may take that tick's place.
+    const skewed = { from: dueAt - SKEW_MS, to };
+    const isDisplaced = this.#runs.some((run) => run.attempt > 1 && overlaps(run, skewed));
+    const skipsNoTick = version?.kind === 'cron' && cooldownOf(version) <= version.period && !isDisplaced;
     if ([...runs, ...this.obstacles.filter(({ isPause }) => isPause || !skipsNoTick)].some(isInTheWay)) return;
     this.#broken('vetoed', `the call at ${from.toFixed(0)} ms is skipped, with no run, pause or cooldown in its way`);
   }
@@ -142,9 +152,10 @@ export class DeploymentLedger {
    * @param {string | undefined} state
    */
   listed(state) {
-    if (this.calm?.state === 'down') this.#downUntil = this.now();
-    if (this.calm?.state === 'removed') this.#removedAt = this.now();
-    if (!this.calm || this.now() < this.calm.since + NOTICE_MS) return;
+    if (!this.calm) return;
+    const { kind, period } = this.calm.version;
+    if (this.calm.state === 'down' && kind === 'cron') this.due(Math.floor((EPOCH_MS + this.now()) / period) * period);
+    if (this.calm.state === 'removed') this.#removedAt = this.now();
     if ((this.calm.state === 'removed') !== (state === undefined)) {
       return this.#broken('listed', `the task is ${state ?? 'not listed'}, and its nodes are ${this.calm.state}`);
     }
@@ -169,13 +180,13 @@ export class DeploymentLedger {
       return now > dueBy + NOTICE_MS || undefined;
     }
     if (last?.outcome === 'failed') return last.isLast || undefined;
-    const newest = Math.max(...this.#ticks.keys());
-    // A tick missed before the task became an interval may show as missed until the interval has run.
-    const hasTicks = version.kind === 'cron' || last?.tick !== undefined;
-    const isOpen = hasTicks && this.#ticks.get(newest)?.startsWith('not run');
-    // The run of an interval doesn't make up for a tick.
-    const latest = version.kind === 'cron' ? this.#runs.findLast(({ tick }) => tick !== undefined) : last;
-    return isOpen || (latest?.from ?? 0) < this.#downUntil ? undefined : false;
+    if (version.kind === 'cron') {
+      const newest = Math.max(...this.#ticks.keys());
+      return this.#ticks.get(newest)?.startsWith('not run') ? undefined : false;
+    }
+    // New nodes count an interval from their own start, so it can be overdue until their first run.
+    const { from = 0, to = 0 } = last ?? {};
+    return from < since && now > to + 2 * version.period + OVERDUE_MS - SKEW_MS ? undefined : false;
   }
 
   /** @param {string} kind @param {string} what */

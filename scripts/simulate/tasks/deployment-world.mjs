@@ -77,6 +77,7 @@ export class DeploymentWorld extends World {
   async settle() {
     const { scheduler, violations, calls } = this;
     this.isOver = true;
+    calls.calm = undefined;
     const end = Math.max(scheduler.now, ...calls.obstacles.map(({ to }) => to));
     const longestMs = Math.max(...this.deployments.versions.map(({ period }) => 2.5 * period));
     await scheduler.run(end + longestMs, () => violations.length > 0);
@@ -164,26 +165,28 @@ export class DeploymentWorld extends World {
     const schedule = kind === 'cron' ? { job: () => (app.isDeleted ? undefined : job) } : { every: period };
     const work = async () => this.#work(node, app.version);
     const guarded = (app.guarded = node.client.guard(NAME, work, { ...options, ...schedule }));
+    if (options.catchUp ?? options.attempts)
+      node.client.events.on('missed', ({ tick }) => this.calls.givenUp.add(tick));
     // A tick can fall between an old node whose clock is behind and a new one whose clock is ahead.
-    if (kind === 'cron' && wallNow() % period < 2 * SKEW_MS) this.calls.fired(after(wallNow()) - period);
+    if (kind === 'cron' && wallNow() % period < 2 * SKEW_MS) this.calls.due(after(wallNow()) - period);
     for (let next = after(wallNow()); isActive(); next = kind === 'cron' ? after(wallNow()) : next + period) {
       while (wallNow() < next && isActive()) await this.#pass(Math.min(next - wallNow(), 30_000));
       if (!isActive()) return;
       job.lastExecution = new Date(wallNow());
-      if (kind === 'cron') this.calls.fired(next);
+      if (kind === 'cron') this.calls.due(next);
       await this.#pass(lateMs);
-      if (isActive()) void this.#call(guarded, kind === 'cron' ? next : undefined, isActive);
+      if (isActive()) void this.#call(guarded, kind === 'cron' ? next : undefined);
     }
   }
 
-  /** @param {() => Promise<unknown>} guarded @param {number | undefined} tick @param {() => boolean} isActive */
-  async #call(guarded, tick, isActive) {
+  /** @param {() => Promise<unknown>} guarded @param {number | undefined} tick */
+  async #call(guarded, tick) {
     const from = this.scheduler.now;
     try {
       if (await guarded()) return;
       const to = this.scheduler.now;
       await this.sleep(TAKE_OVER_MS);
-      if (isActive()) this.calls.skipped({ from, to }, tick);
+      this.calls.skipped({ from, to }, tick);
     } catch (error) {
       // These plans have no faults, so only a run that outlasts the drain loses its lock.
       const isLost = this.library.isLockError(error) && Reflect.get(error, 'reason') === 'shutdown';

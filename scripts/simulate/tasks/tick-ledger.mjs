@@ -7,10 +7,9 @@ import { Violation } from '../ledger.mjs';
  * @typedef {object} Fate what became of a tick
  * @property {number} attempt the highest attempt that began with a valid lease
  * @property {Set<number>} returned the attempts whose work returned
- * @property {{ attempt: number, forgotten: import('../recovery-rules.mjs').ReportRerun }} [finished] the latest attempt
- *   whose work returned
- * @property {boolean} [isAskedFor] whether the tick was requested manually, in which case an attempt number might not
- *   identify a run
+ * @property {Map<number | 'hand', import('../recovery-rules.mjs').ReportRerun>} finished the scheduled attempts whose
+ *   work returned, and the latest run by hand if its work did
+ * @property {number} requests how many runs the operator has asked for that have neither begun nor been refused
  * @property {string} [completed] the run that Redis has recorded as successful
  * @property {'missed' | 'exhausted' | 'abandoned' | 'failed' | 'paused'} [reported]
  * @property {'overlapped' | 'switched off'} [explained] why the tick didn't run, according to the record
@@ -28,8 +27,6 @@ export const SKEW_MS = 10_000;
 export class TickLedger {
   /** The first tick after the task's record was created. A new task doesn't catch up on earlier ticks. */
   first = Infinity;
-  /** When the job last fired. That tick replaces earlier ones, even if the clock is set back afterwards. */
-  firedAt = 0;
   /** @type {TaskRecord | undefined} */
   record;
   /** @type {TaskSettings['pauses']} */
@@ -53,7 +50,7 @@ export class TickLedger {
   /** @param {number} tick */
   of(tick) {
     let fate = this.#fates.get(tick);
-    if (!fate) this.#fates.set(tick, (fate = { attempt: 0, returned: new Set() }));
+    if (!fate) this.#fates.set(tick, (fate = { attempt: 0, returned: new Set(), finished: new Map(), requests: 0 }));
     return fate;
   }
 
@@ -107,16 +104,22 @@ export class TickLedger {
     if (attempt <= fate.attempt || attempt > (this.task.options.attempts ?? 1)) {
       this.broken('attempts', tick, `has attempt ${attempt} after attempt ${fate.attempt}`);
     }
-    if (!fate.isAskedFor) fate.finished?.forgotten('the tick runs again');
+    fate.finished.get(fate.attempt)?.('the tick runs again');
     fate.attempt = attempt;
     fate.mayBeUnrecorded = this.isPlain && this.isDisturbed(tick);
   }
 
-  /** Called when a node reports a run as abandoned. @param {number} tick @param {number} attempt */
-  abandoned(tick, attempt) {
+  /** Called when a run by hand begins, which may repeat a tick or ignore a pause. @param {number} tick */
+  beganByHand(tick) {
+    if (this.of(tick).requests-- <= 0)
+      this.broken('invented', tick, 'runs by hand, although nobody has asked for that');
+  }
+
+  /** Called when a node reports a run as abandoned. @param {number} tick @param {number | 'hand'} run */
+  abandoned(tick, run) {
     const fate = this.of(tick);
     if (this.isPlain) fate.reported ??= 'abandoned';
-    if (!fate.isAskedFor && fate.finished?.attempt === attempt) fate.finished.forgotten('it is reported as abandoned');
+    fate.finished.get(run)?.('it is reported as abandoned');
   }
 
   /** Called when Redis stores a record. @param {TaskRecord} record */
@@ -131,6 +134,7 @@ export class TickLedger {
     this.record = record;
     for (const { tick, attempt = 0, at, ms, failed, by } of record.runs) {
       if (tick !== undefined) this.of(tick).isRecorded = true;
+      if (tick !== undefined && by && ms === undefined && !failed) this.of(tick).finished.delete('hand');
       if (this.isPlain && ms !== undefined) this.#explain(at, at + ms, 'overlapped');
       if (this.isPlain && tick !== undefined && ms !== undefined && failed) this.of(tick).reported ??= 'failed';
       if (tick === undefined || ms === undefined || failed) continue;
@@ -152,7 +156,7 @@ export class TickLedger {
    */
   missed(first, last, now) {
     const { period, options } = this.task;
-    if (Math.max(now, this.firedAt) - last < Math.min(period, options.catchUp ?? 0)) {
+    if (now - last < Math.min(period, options.catchUp ?? 0)) {
       this.broken('catch-up', last, `is reported as missed after ${now - last} ms, when it could still run`);
     }
     for (let tick = first; tick <= last; tick += period) {

@@ -39,10 +39,19 @@ describe('The simulation of a scheduled task', () => {
     }
   }, 600_000);
 
-  test('lets the next run report a missed tick', async () => {
-    const { figures } = await simulate('--ticks', '1', '--seed', '21866', '--json');
-    expect(figures['broken rules']?.details).toEqual([]);
-  }, 60_000);
+  for (const [what, seed] of [
+    ['a missed tick that the next run reports', 21_866],
+    ['a run by hand whose offers arrive late', 667],
+    ["the cooldown of a retry that has taken a tick's place", 168],
+    ['a late call for a tick that a node with retries has reported as missed', 4_398],
+    ['an alarm for a missed tick after the retry of an older one', 4_449],
+    ['an interval that is overdue until its first run after a deployment', 700_455],
+  ] as const) {
+    test(`excuses ${what}`, async () => {
+      const { figures } = await simulate('--ticks', '1', '--seed', String(seed), '--json');
+      expect(figures['broken rules']?.details).toEqual([]);
+    }, 60_000);
+  }
 
   failsIf('the end of a run is not resent', REFUSAL_MUTANTS.endOfRunSentOnce, /: unrecorded: .* abandoned/, 4);
 
@@ -91,9 +100,9 @@ describe('The simulation of a scheduled task', () => {
     [
       'a node keeps trying for too long after an outage',
       'return tick + Math.min(OUTAGE_RETRY_MS,',
-      'return tick + 20_000 + Math.min(OUTAGE_RETRY_MS,',
+      'return tick + 10_000 + Math.min(OUTAGE_RETRY_MS,',
       /: late: /,
-      8,
+      649,
     ],
     [
       'a call during a run rejects',
@@ -194,13 +203,6 @@ describe('The simulation of a scheduled task', () => {
       "if (lock.hold.heldMs > 4_000) lock.hold.lose('taken'); onWorkReturned(lock.scope); warnIfUnsubscribed",
       /: unexpected: LockLostError/,
       8,
-    ],
-    [
-      'a run by hand finds no node without a fault',
-      'const isLocal = local &&',
-      'const isLocal = !needsJob && local &&',
-      /no node that has the task/,
-      16,
     ],
     [
       'a node keeps trying beyond the next tick',
@@ -323,6 +325,76 @@ describe('The simulation of a scheduled task', () => {
       /: false alarm: /,
       309,
     ],
+    [
+      'a catch-up passes for a run by hand',
+      'const started = await startRun(this.parts, due, view);',
+      "const started = await startRun(this.parts, { ...due, by: 'catch-up' }, view);",
+      /nobody has asked/,
+      10,
+    ],
+    [
+      'a finished run by hand is reported as abandoned',
+      'hasEndedInTime = await',
+      'hasEndedInTime = record.runs[0]?.by || await',
+      /: unrecorded: /,
+      7,
+    ],
+    [
+      'a tick is replaced before the next one has fired on the node',
+      'const tick = latestUnpausedTick(facts, view, cursor);',
+      'const tick = latestUnpausedTick({ ...facts, now: now + 500 }, view, cursor);',
+      /when it could still run/,
+      203,
+    ],
+    [
+      'an offer is late after the network has recovered',
+      'time.setTimeout(offer, OFFER_TIMEOUT_MS / 4)',
+      'time.setTimeout(offer, OFFER_TIMEOUT_MS)',
+      /no node that has the task/,
+      11,
+    ],
+    [
+      'an interval becomes overdue early after a deployment',
+      'record.open?.retryAt ?? dueAt)',
+      'record.open?.retryAt ?? dueAt - (periodMs ?? 0) / 2)',
+      /: false alarm: /,
+      9,
+    ],
+    [
+      'an interval becomes overdue although the new nodes have run it',
+      'mustDeclare: policy.minHoldMs > (policy.intervalMs ?? Infinity)',
+      'mustDeclare: false',
+      /: false alarm: /,
+      27,
+    ],
+    [
+      'the alarm for downtime outlasts the next run',
+      'isOpen(task.missed?.tick) ? task.missed : undefined',
+      'task.missed?.tick > runs[1]?.tick || isOpen(task.missed?.tick) ? task.missed : undefined',
+      /: false alarm: /,
+      132,
+    ],
+    [
+      'a late call skips a tick just after a pause',
+      'if (isPausedTick(facts.settings, tick))',
+      'if (isPausedTick(facts.settings, tick) || isPausedTick(facts.settings, tick - 10_000))',
+      /: vetoed: /,
+      891,
+    ],
+    [
+      'a new schedule misses a tick from before its node and the skew',
+      'const isMissed = tick < view.upSince &&',
+      'const before = schedule.last(view.upSince - 15_000, view.upSince); if (before > after && before <= until) return [{ firstTick: before, tick: before, count: 1 }]; const isMissed = tick < view.upSince &&',
+      /: false alarm: /,
+      198,
+    ],
+    [
+      'the cooldown of a retry between two ticks skips the second',
+      '(due.by ? 0 : cooldownFor(minHoldMs, due))',
+      '(due.by ? 0 : due.attempt > 1 ? minHoldMs : cooldownFor(minHoldMs, due))',
+      /: vetoed: /,
+      219,
+    ],
   ];
   for (const [what, find, put, violation, seed] of mutants) failsIf(what, { find, put }, violation, seed);
 });
@@ -357,9 +429,9 @@ describe('The simulation of a scheduled task on Redlock', () => {
     [
       'a run keeps its lock after its work',
       'onWorkReturned(lock.scope); warnIfUnsubscribed',
-      'await new Promise((resolve) => locks.engine.deps.deadlines.schedule(200, resolve)); onWorkReturned(lock.scope); warnIfUnsubscribed',
+      'await new Promise((resolve) => locks.engine.deps.deadlines.schedule(70, resolve)); onWorkReturned(lock.scope); warnIfUnsubscribed',
       /: dropped: /,
-      2,
+      49,
     ],
     [
       'a cooldown outlasts the interval',
