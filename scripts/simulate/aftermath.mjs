@@ -63,19 +63,16 @@ export class Aftermath {
 
   /**
    * The holders on a server. One may outlive its caller if its process is dead, or it's a known limit, but not for longer
-   * than a lease or a grant lasts.
+   * than its last lease or its grant lasts.
    *
    * @param {Server} server
    */
   holdersOn(server) {
-    const { scheduler, plan, library } = this.world;
-    server.tick(scheduler.now);
-    // Setting the server's clock back makes leases longer.
-    const longestMs = Math.max(...plan.ttls, library.port.GRANT_CONFIRM_MS) + (server.steppedMs ? Infinity : 1);
+    server.tick(this.world.scheduler.now);
     return holdersOn(server).map((holder) => {
       const isDead = this.#isDead(server, holder.member) && !this.limits.mustSkip(holder.member);
       const hasCause = isDead || this.limits.excusesHolder(server, holder);
-      return { ...holder, isExcused: hasCause && holder.expiresAt <= server.data.nowMs + longestMs };
+      return { ...holder, isExcused: hasCause && holder.expiresAt <= this.limits.leaseEndOf(server, holder.member) };
     });
   }
 

@@ -31,6 +31,8 @@ export class KnownLimits {
   #revived = new Set();
   /** The members that were known not to listen, when a script last found them in the queue. @type {Set<string>} */
   #deaf = new Set();
+  /** `leaseEndOf` each member, by the server's index, which a failover keeps. @type {Map<string, number[]>} */
+  #leaseEnds = new Map();
 
   /** @param {import('./world/world.mjs').World} world */
   constructor(world) {
@@ -55,8 +57,12 @@ export class KnownLimits {
    * @param {readonly unknown[]} args
    */
   see({ isOpen, server }, script, args) {
-    const isRedlock = this.world.plan.topology === 'redlock';
-    const { now } = this.world.scheduler;
+    const { plan, scheduler, library } = this.world;
+    const isRedlock = plan.topology === 'redlock';
+    const { now } = scheduler;
+    server.tick(now);
+    for (const member of isRedlock ? [] : waitersOn(server))
+      this.#mayLease(server, member, library.port.GRANT_CONFIRM_MS);
     for (const member of waitersOn(server)) this.#deaf.delete(member);
     for (const member of isRedlock ? [] : deafWaitersOn(server)) this.#deaf.add(member);
     // A member's own command needs no inbox.
@@ -64,6 +70,9 @@ export class KnownLimits {
     for (const [name = '', owner = '', ...rest] of callsOf(script, args)) {
       const [member = ''] = owner.split('/');
       const id = idOf(server, member);
+      // A release asks for a lease only for its successor.
+      const asking = /acquire|renew/.test(name) ? member : name === 'release' && rest[2];
+      if (asking) this.#mayLease(server, asking, Math.max(...plan.ttls));
       if (/release|undo/.test(name)) {
         this.#releasedAt.set(id, now);
         if (isRedlock && server.refusal && server.refusal !== 'OOM') this.#refused.add(id);
@@ -78,7 +87,6 @@ export class KnownLimits {
       if (isOpen || now - (this.#releasedAt.get(id) ?? -Infinity) >= windowMs) continue;
       // On Redlock, the proposed token comes first.
       const [leaseMs, notAfterUs] = rest.slice(isRedlock ? 1 : 0);
-      server.tick(now);
       const { nowUs, nowMs } = server.data;
       if (nowUs <= Number(notAfterUs)) this.#staleUntil.set(id, nowMs + Number(leaseMs));
     }
@@ -103,6 +111,11 @@ export class KnownLimits {
     );
   }
 
+  /** When a member's lease or grant must end, in ms of the server's clock. @param {Server} server @param {string} member */
+  leaseEndOf(server, member) {
+    return this.#leaseEnds.get(member)?.[this.world.servers.indexOf(server)] ?? 0;
+  }
+
   /** Whether the queue had to skip a member, rather than wait for its grant to lapse. @param {string} member */
   mustSkip(member) {
     return this.#deaf.has(member);
@@ -116,6 +129,13 @@ export class KnownLimits {
   /** Whether a client's waiters may be out of the queue, from which a lapsed grant drops them. @param {string} client */
   excusesWaiters(client) {
     return this.#recentGrants().some(({ member, isPassedOver }) => isPassedOver && clientOf(member) === client);
+  }
+
+  /** A script may give a member a lease, rounded up. @param {Server} server @param {string} member @param {number} ms */
+  #mayLease(server, member, ms) {
+    const ends = this.#leaseEnds.get(member) ?? [];
+    ends[this.world.servers.indexOf(server)] = Math.max(this.leaseEndOf(server, member), server.data.nowMs + ms + 1);
+    this.#leaseEnds.set(member, ends);
   }
 
   /** The lost grants that haven't lapsed yet, or did less than a poll ago. */

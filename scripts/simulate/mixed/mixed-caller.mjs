@@ -1,5 +1,5 @@
 import { Caller } from '../callers.mjs';
-import { ALONE, isStillOurs, Violation } from '../ledger.mjs';
+import { ALONE, handleLeasedAt, isStillOurs, Violation } from '../ledger.mjs';
 import { PERMITS, READERS } from '../operations.mjs';
 import { COMMAND_TIMEOUT_MS, LONG_WAIT_MS, TIMERS_MS } from './waiting-rules.mjs';
 import { EVENT } from '../events.mjs';
@@ -11,7 +11,7 @@ import { EVENT } from '../events.mjs';
  * @typedef {object} MixedRequest
  * @property {string} key
  * @property {import('../callers.mjs').Share} share
- * @property {import('nestjs-redis-lock').LockOptions & Call['options'] & { minHold: number }} options
+ * @property {import('nestjs-redis-lock').LockOptions & Call['options']} options
  */
 
 /** A caller that picks every option at random, and extends, downgrades and re-enters its locks. */
@@ -116,8 +116,19 @@ export class MixedCaller extends Caller {
     const isEntered = call.outer?.fencingToken === token;
     const permits = isEntered && share.limit > 1 ? 0 : share.permits;
     const isHeld = () => isStillOurs(lock);
+    const leasedAt = () => handleLeasedAt(machine, lock);
     world.note(token, () => `${call.name} has "${key}", token ${token}`);
-    const section = ledger.enter({ ...share, key, who: call.name, machine, token, permits, isEntered, isHeld });
+    const section = ledger.enter({
+      ...share,
+      key,
+      who: call.name,
+      machine,
+      token,
+      permits,
+      isEntered,
+      isHeld,
+      leasedAt,
+    });
     rules.acquired(call, token);
     if (!isEntered) world.checkUnique(key, token);
     rules.held.set(lock, this.node);
@@ -136,12 +147,12 @@ export class MixedCaller extends Caller {
     }
     ledger.leave(section);
     rules.held.delete(lock);
-    await this.#release(call, request, lock, nested !== undefined);
+    await this.#release(call, request, lock);
     await nested;
   }
 
-  /** @param {Call} call @param {MixedRequest} request @param {LockHandle} lock @param {boolean} hasNested */
-  async #release({ name, outer }, { key, share, options }, lock, hasNested) {
+  /** @param {Call} call @param {MixedRequest} request @param {LockHandle} lock */
+  async #release({ name, outer }, { key, share, options }, lock) {
     const world = this.#world;
     const { ledger, rules, scheduler } = world;
     const [token, startedAt] = [lock.fencingToken, scheduler.now];
@@ -153,8 +164,7 @@ export class MixedCaller extends Caller {
       world.violated(new Violation('liveness', `the release of ${name} outlasts the command timeout`));
     }
     if (outcome !== 'released') rules.hasExpiries = true;
-    // A nested call may still hold the lock.
-    const isReleased = outcome === 'kept' || (outcome === 'released' && !hasNested);
+    const isReleased = outcome === 'kept' || outcome === 'released';
     if (isReleased && options.minHold > 0 && !outer && share.limit === 1 && !ledger.mayBeLost(key, token)) {
       ledger.startCooldown(key, Math.floor(token / 1_000) + options.minHold);
     }

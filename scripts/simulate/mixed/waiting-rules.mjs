@@ -7,7 +7,7 @@ import { HARMLESS } from './plan.mjs';
  * @property {string} name
  * @property {import('../world/world.mjs').Node} node
  * @property {string} key
- * @property {{ wait: number, fair: boolean, maxWaiters?: number }} options
+ * @property {{ wait: number, fair: boolean, minHold: number, maxWaiters?: number }} options
  * @property {import('nestjs-redis-lock').LockHandle} [outer] the lock that a nested call runs in
  * @property {import('nestjs-redis-lock').LockHandle[]} around that lock, and those that it's nested in
  * @property {import('../callers.mjs').Share} share
@@ -49,8 +49,8 @@ export class WaitingRules {
   #progressAt = new Map();
   /** The calls that wait or hold. @type {Set<Call>} */
   #open = new Set();
-  /** When the last call for each key ended. @type {Map<string, number>} */
-  #endedAt = new Map();
+  /** When the ended calls for each key are out of the way, unless there was a fault. @type {Map<string, number>} */
+  #freeAt = new Map();
   /** When the latest fault of each node's store ends, by the node's name. @type {Map<string, number>} */
   #hinderedUntil = new Map();
 
@@ -70,7 +70,7 @@ export class WaitingRules {
   /** @param {Call} call */
   called(call) {
     const rivals = [...this.#open].filter(({ key }) => key === call.key);
-    call.hasRival = rivals.length > 0 || call.calledAt < (this.#endedAt.get(call.key) ?? -Infinity) + AFTERMATH_MS;
+    call.hasRival = rivals.length > 0 || call.calledAt < (this.#freeAt.get(call.key) ?? 0);
     for (const rival of rivals) rival.hasRival = true;
     const peers = rivals.filter((rival) => rival.node === call.node && this.waiting.has(rival));
     for (const each of [call, ...peers]) each.peers = Math.max(each.peers, peers.length);
@@ -81,7 +81,8 @@ export class WaitingRules {
   /** @param {Call} call */
   ended(call) {
     this.#open.delete(call);
-    this.#endedAt.set(call.key, this.world.scheduler.now);
+    const freeAt = this.world.scheduler.now + call.options.minHold + TIMERS_MS;
+    this.#freeAt.set(call.key, Math.max(this.#freeAt.get(call.key) ?? 0, freeAt));
   }
 
   /** Called when a node's store drops or delays something. @param {string} name @param {number} ms */
@@ -153,10 +154,12 @@ export class WaitingRules {
   /** @param {Call} call @param {unknown} error */
   #isExpected(call, error) {
     const { node, share, outer, calledAt, abortedAt } = call;
-    const { wait, maxWaiters = Infinity } = call.options;
+    const { wait, minHold, maxWaiters = Infinity } = call.options;
     const isCrowded = call.peers >= maxWaiters;
     // A fault of any node can leave a lock behind for a moment.
     const mayBeHeld = call.hasRival || calledAt < this.#faultsEnd + AFTERMATH_MS;
+    // Re-entry sends a command only to restart a fixed lease, or for `minHold`.
+    const extendsLease = call.around.some((lock) => minHold > 0 || !Reflect.get(lock, 'hold').settings.renew);
     const { library, scheduler } = this.world;
     /** @type {Record<string, boolean>} */
     const expected = {
@@ -168,7 +171,7 @@ export class WaitingRules {
       LOCK_ARGUMENT: call.around.map(permitsOf).some((held) => share.permits > Math.max(held, share.limit - held)),
       LOCK_LOST: outer?.lost !== undefined,
       // A caller with a long wait and a place in the queue retries instead.
-      LOCK_UNAVAILABLE: this.isHindered(node, calledAt) && (wait < LONG_WAIT_MS || isCrowded || outer !== undefined),
+      LOCK_UNAVAILABLE: this.isHindered(node, calledAt) && (wait < LONG_WAIT_MS || isCrowded || extendsLease),
     };
     return library.isLockError(error) && expected[error.code];
   }

@@ -33,6 +33,24 @@ const forcedAt = (...times: number[]): Plan['aimed'] => ({
   volleys: times.map((at) => ({ at, aims: [FORCE] })),
 });
 
+const mixedCalls = (expiries: boolean, storeFaults: number): Partial<Plan> => ({
+  topology: 'memory',
+  clients: 1,
+  operations: [],
+  aimed: undefined,
+  mixed: { keys: ['a'], expiries, storeFaults },
+});
+const REDLOCK: Partial<Plan> = { topology: 'redlock', servers: 3, aimed: undefined };
+const intervalOnRedlock = (period: number): Partial<Plan> => ({
+  ...REDLOCK,
+  ms: 30_000,
+  clients: 5,
+  operations: [],
+  slow: 1,
+  slowMs: 4,
+  redlockTask: { kind: 'interval', period, workMs: 5, delayMs: 2 },
+});
+
 const RENEWS_A_LOST_LOCK = edit(
   'if not held then return -1 end length =',
   'if not held then return tonumber(length) end length =',
@@ -57,6 +75,35 @@ const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: Reg
     RENEWS_A_LOST_LOCK,
     { seed: 2, ttls: [900], aimed: forcedAt(0) },
     /^overlap: /,
+  ],
+  [
+    'renews a list that a failover has lost',
+    RENEWS_A_LOST_LOCK,
+    {
+      operations: ['several'],
+      ttls: [900],
+      aimed: { paceMs: 3_000, volleys: [] },
+      faults: [fault('failover', 0, 0.1)],
+    },
+    /^overlap: /,
+  ],
+  [
+    "renews a leader's term that a clock jump has ended",
+    RENEWS_A_LOST_LOCK,
+    { operations: ['elect'], ttls: [200], aimed: undefined, faults: [fault('server clock is set', 20, 1)] },
+    /^overlap: /,
+  ],
+  [
+    'joins a lost lock while its next holder works',
+    edit("or string.match(field, '${BEFORE_TOKEN}(%d+)$') ~= ARGV[2] then", 'then'),
+    { seed: 21, ms: 100, operations: ['join'], faults: [fault('server clock is set', 5, 1)] },
+    /^overlap: a guest/,
+  ],
+  [
+    'joins a lost lock after its next holder has left',
+    edit('if not isHeld or not keepAlive() then', 'if isOver and not isHeld then'),
+    { seed: 3, ms: 300, operations: ['join'], faults: [fault('server clock is set', 5, 1)] },
+    /^order: a guest/,
   ],
   [
     'repeats tokens after a failover',
@@ -190,14 +237,51 @@ const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: Reg
     { ms: 100 },
     /^left behind: .*}:fence/,
   ],
+  [
+    'keeps a key busy after its cooldown',
+    edit(
+      'endOf(hold) - leaseNow(), minHoldMs - sinceMs',
+      'endOf(hold) - leaseNow(), minHoldMs && minHoldMs + 30 - sinceMs',
+    ),
+    { ...mixedCalls(true, 0), seed: 23 },
+    /^error: .* gets LockBusyError/,
+  ],
+  [
+    'keeps a key busy after a fault has ended',
+    edit('const pauseMs = backoffDelay(failures++,', 'const pauseMs = 300 + backoffDelay(failures++,'),
+    { ...mixedCalls(false, 0.1), seed: 3_088 },
+    /^error: .* gets LockTimeoutError/,
+  ],
+  [
+    'backs off for too long after a split vote',
+    edit(
+      'Math.min(leaseEndsInMs, this.nextBackoffMs())',
+      'Math.min(leaseEndsInMs, this.wasWoken ? this.nextBackoffMs() : 1_100)',
+    ),
+    { ...REDLOCK, seed: 9, ms: 300, clients: 3, operations: ['plain'] },
+    /^free key: .* for 10\d\d ms/,
+  ],
+  [
+    "ends an interval's cooldown late on Redlock",
+    edit('return Math.floor(periodMs - freeMs);', 'return Math.floor(periodMs - freeMs) + 100;'),
+    intervalOnRedlock(750),
+    /^dropped: /,
+  ],
+  [
+    "ends an interval's cooldown early on Redlock",
+    edit('return Math.floor(periodMs - freeMs);', 'return Math.floor(periodMs - freeMs) - 100;'),
+    intervalOnRedlock(200),
+    /^twice: /,
+  ],
 ];
 
 describe('Just outside an excuse, the simulation detects a library that', () => {
   for (const [wrong, patch, changes, violation] of MUTANTS) {
     testMutant(wrong, patch, async (copy) => {
-      const plan = JSON.stringify({ ...CALM, ...changes });
-      const { figures } = await simulate('--plan', plan, '--json', '--library', copy.folder);
-      expect(figures['broken rules']?.details[0]).toMatch(violation);
+      const args = ['--json', '--plan', JSON.stringify({ ...CALM, ...changes })];
+      const [right, mutant] = [await simulate(...args), await simulate(...args, '--library', copy.folder)];
+      expect(right.figures['broken rules']?.details).toEqual([]);
+      expect(mutant.figures['broken rules']?.details[0]).toMatch(violation);
     });
   }
 });

@@ -317,6 +317,36 @@ const BEYOND_LIMITS: [
     289,
     'single',
   ],
+  [
+    'sets no cooldown if a nested call leaves last',
+    'return this.release(hold);',
+    'if (scope.parent) hold.minHoldMs = 0; return this.release(hold);',
+    /: minHold: /,
+    5,
+  ],
+  [
+    'fails a nested call that needs no command',
+    'if (renew && !isLonger) return;',
+    'if (renew && !isLonger) return this.keeper.commands.extendOnce(hold, ttlMs);',
+    /gets LockUnavailableError/,
+    51,
+  ],
+  [
+    'renews a deleted lock',
+    'if not held then return -1 end length =',
+    'if not held then return tonumber(length) end length =',
+    /: overlap: /,
+    1,
+    'single',
+  ],
+  [
+    'keeps the members hash of a deleted lock for too long',
+    "redis.call('PEXPIRE', KEYS[members], ARGV[2])",
+    "redis.call('PEXPIRE', KEYS[members], 8000)",
+    /: left behind: .*:members/,
+    1_638,
+    'single',
+  ],
 ];
 
 describe('A simulation with mixed calls', () => {

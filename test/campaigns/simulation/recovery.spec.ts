@@ -81,14 +81,14 @@ const MUTANTS: [excuse: string, fault: string, patch: Patch, scene: Scene, seed:
   [
     'a dead holder with a short lease',
     'keeps its lock beyond the ttl',
-    { find: 'length = tonumber(length)', put: 'length = tonumber(length) + 3000' },
+    { find: 'length = tonumber(length)', put: 'length = tonumber(length) + 100' },
     { fault: 'crash', changes: { ttls: [2_500] } },
-    1,
+    3,
   ],
   [
     'a dead holder',
     'keeps its lock beyond the ttl',
-    { find: 'length = tonumber(length)', put: 'length = tonumber(length) + 5000' },
+    { find: 'length = tonumber(length)', put: 'length = tonumber(length) + 100' },
     { fault: 'crash' },
     1,
   ],
