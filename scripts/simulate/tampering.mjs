@@ -37,7 +37,8 @@ function inRedis(world, server, key, kind) {
   if (kind === 'queue is deleted') return void data.entries.delete(`${name}:queue`);
   server.tick(world.scheduler.now);
   if (!data.EXISTS(name)) return;
-  world.ledger.force(key, Number(data.GET(FENCE)));
+  // A key lasts to the end of its last ms.
+  world.ledger.force(key, Number(data.GET(FENCE)), kind === 'lock expires' ? 2 : 0);
   const holders = data.entries.get(name)?.value;
   if (kind === 'lock is deleted') data.DEL(name);
   else if (Array.isArray(holders))

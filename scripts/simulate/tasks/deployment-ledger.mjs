@@ -42,8 +42,6 @@ export class DeploymentLedger {
   calm;
   /** Pauses and cooldowns. @type {(Span & { isPause?: boolean })[]} */
   obstacles = [];
-  /** The ticks that a node with `catchUp` or `attempts` has reported as missed. @type {Set<number>} */
-  givenUp = new Set();
   /** @type {Run[]} */
   #runs = [];
   /** The result of each tick that has been due. @type {Map<number, string>} */
@@ -102,13 +100,13 @@ export class DeploymentLedger {
   }
 
   /**
-   * Checks that a call was skipped only because another node ran it or gave it up, or a run, pause or cooldown blocked it.
+   * Checks that a call was skipped only because another node ran it, or a run, pause or cooldown blocked it.
    *
    * @param {Span} call
    * @param {number} [tick]
    */
   skipped({ from, to }, tick) {
-    if (tick !== undefined && (this.givenUp.has(tick) || this.#runs.some((run) => run.tick === tick))) return;
+    if (tick !== undefined && this.#runs.some((run) => run.tick === tick)) return;
     // A pending retry takes priority over a tick that becomes due.
     const runs = this.#runs.map((run) => ({
       ...run,
@@ -162,7 +160,8 @@ export class DeploymentLedger {
     const isUndone = state === undefined ? undefined : this.#isUndone(this.calm);
     if (isUndone === undefined || isUndone === TROUBLE.has(state ?? '')) return;
     if (isUndone) this.#broken('no alarm', `the task is ${state}, although work is undone`);
-    else this.#broken('false alarm', `the task is ${state}, although nothing is undone`);
+    else if (state !== 'overdue' || !this.#awaitsFirstRun(this.calm))
+      this.#broken('false alarm', `the task is ${state}, although nothing is undone`);
   }
 
   /**
@@ -180,13 +179,20 @@ export class DeploymentLedger {
       return now > dueBy + NOTICE_MS || undefined;
     }
     if (last?.outcome === 'failed') return last.isLast || undefined;
-    if (version.kind === 'cron') {
-      const newest = Math.max(...this.#ticks.keys());
-      return this.#ticks.get(newest)?.startsWith('not run') ? undefined : false;
-    }
-    // New nodes count an interval from their own start, so it can be overdue until their first run.
-    const { from = 0, to = 0 } = last ?? {};
-    return from < since && now > to + 2 * version.period + OVERDUE_MS - SKEW_MS ? undefined : false;
+    const newest = Math.max(...this.#ticks.keys());
+    return version.kind === 'cron' && this.#ticks.get(newest)?.startsWith('not run') ? undefined : false;
+  }
+
+  /**
+   * Whether an interval is overdue only because new nodes count it from their own start.
+   *
+   * @param {NonNullable<DeploymentLedger['calm']>} calm
+   */
+  #awaitsFirstRun({ version: { kind, period }, since }) {
+    const last = this.#runs.at(-1) ?? { from: 0, to: 0 };
+    const resumes = this.obstacles.filter(({ isPause }) => isPause).map(({ to }) => to - SKEW_MS);
+    const dueAt = Math.max(last.to - SKEW_MS, ...resumes) + 2 * period;
+    return kind === 'interval' && last.from < since && this.now() > dueAt + OVERDUE_MS;
   }
 
   /** @param {string} kind @param {string} what */

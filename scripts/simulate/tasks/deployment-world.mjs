@@ -31,6 +31,8 @@ export class DeploymentWorld extends World {
   #monitor;
   /** The version that newly started nodes run. */
   #version;
+  /** The ticks that a node with `catchUp` or `attempts` has reported as missed. @type {Set<number | undefined>} */
+  #givenUp = new Set();
 
   /** @param {ConstructorParameters<typeof World>} args */
   constructor(...args) {
@@ -165,8 +167,8 @@ export class DeploymentWorld extends World {
     const schedule = kind === 'cron' ? { job: () => (app.isDeleted ? undefined : job) } : { every: period };
     const work = async () => this.#work(node, app.version);
     const guarded = (app.guarded = node.client.guard(NAME, work, { ...options, ...schedule }));
-    if (options.catchUp ?? options.attempts)
-      node.client.events.on('missed', ({ tick }) => this.calls.givenUp.add(tick));
+    const isPlain = !options.catchUp && !options.attempts;
+    if (!isPlain) node.client.events.on('missed', ({ tick }) => this.#givenUp.add(tick));
     // A tick can fall between an old node whose clock is behind and a new one whose clock is ahead.
     if (kind === 'cron' && wallNow() % period < 2 * SKEW_MS) this.calls.due(after(wallNow()) - period);
     for (let next = after(wallNow()); isActive(); next = kind === 'cron' ? after(wallNow()) : next + period) {
@@ -175,15 +177,15 @@ export class DeploymentWorld extends World {
       job.lastExecution = new Date(wallNow());
       if (kind === 'cron') this.calls.due(next);
       await this.#pass(lateMs);
-      if (isActive()) void this.#call(guarded, kind === 'cron' ? next : undefined);
+      if (isActive()) void this.#call(guarded, kind === 'cron' ? next : undefined, isPlain);
     }
   }
 
-  /** @param {() => Promise<unknown>} guarded @param {number | undefined} tick */
-  async #call(guarded, tick) {
+  /** @param {() => Promise<unknown>} guarded @param {number | undefined} tick @param {boolean} isPlain */
+  async #call(guarded, tick, isPlain) {
     const from = this.scheduler.now;
     try {
-      if (await guarded()) return;
+      if ((await guarded()) || (isPlain && this.#givenUp.has(tick))) return;
       const to = this.scheduler.now;
       await this.sleep(TAKE_OVER_MS);
       this.calls.skipped({ from, to }, tick);

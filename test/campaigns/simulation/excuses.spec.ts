@@ -273,6 +273,28 @@ const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: Reg
     intervalOnRedlock(200),
     /^twice: /,
   ],
+  [
+    "gives up a resume before a dead node's lease has ended",
+    edit('changeSettings(edit, 2 * BRIEF_LOCK.ttlMs)', 'changeSettings(edit, BRIEF_LOCK.ttlMs - 500)'),
+    {
+      seed: 5,
+      ms: 20_000,
+      operations: [],
+      aimed: undefined,
+      faults: [fault('crash', 5_001)],
+      task: {
+        period: 10_000,
+        workMs: 5,
+        throws: 0,
+        options: { ttl: 2_500 },
+        actions: [
+          { at: 5_000, kind: 'pause', pick: 0, share: 0 },
+          { at: 5_100, kind: 'resume', pick: 0, share: 0 },
+        ],
+      },
+    },
+    /^unexpected: LockTimeoutError/,
+  ],
 ];
 
 describe('Just outside an excuse, the simulation detects a library that', () => {

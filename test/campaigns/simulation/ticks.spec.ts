@@ -347,7 +347,7 @@ describe('The simulation of a scheduled task', () => {
       203,
     ],
     [
-      'an offer is late after the network has recovered',
+      'an offer is late, although its message is not',
       'time.setTimeout(offer, OFFER_TIMEOUT_MS / 4)',
       'time.setTimeout(offer, OFFER_TIMEOUT_MS)',
       /no node that has the task/,
@@ -394,6 +394,20 @@ describe('The simulation of a scheduled task', () => {
       '(due.by ? 0 : due.attempt > 1 ? minHoldMs : cooldownFor(minHoldMs, due))',
       /: vetoed: /,
       219,
+    ],
+    [
+      'a node with retries reports its own tick as missed',
+      'const state = stateOfTick(',
+      "const state = policy.minHoldMs > 0 ? 'missed' : stateOfTick(",
+      /: vetoed: /,
+      3,
+    ],
+    [
+      'an interval becomes overdue just after a pause',
+      'Math.max(stored?.at ?? now, resumedAt,',
+      'Math.max(stored?.at ?? now,',
+      /: false alarm: /,
+      75,
     ],
   ];
   for (const [what, find, put, violation, seed] of mutants) failsIf(what, { find, put }, violation, seed);
