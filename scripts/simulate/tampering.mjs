@@ -43,7 +43,8 @@ function inRedis(world, server, key, kind) {
   if (kind === 'lock is deleted') data.DEL(name);
   else if (Array.isArray(holders))
     for (const { member } of holders.slice()) data.ZADD(name, String(data.nowMs + 1), member);
-  else data.PEXPIRE(name, '1');
+  // Only waiters keep a set of shares beyond its last lease.
+  if (!Array.isArray(holders) || !data.EXISTS(`${name}:queue`)) data.PEXPIRE(name, '1');
 }
 
 /** Uses the store's private members. @param {World} world @param {string} key @param {Tampering} kind */

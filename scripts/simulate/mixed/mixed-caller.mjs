@@ -1,7 +1,7 @@
 import { Caller } from '../callers.mjs';
-import { ALONE, handleLeasedAt, isStillOurs, Violation } from '../ledger.mjs';
+import { ALONE, describe, handleLeasedAt, isStillOurs, Violation } from '../ledger.mjs';
 import { PERMITS, READERS } from '../operations.mjs';
-import { COMMAND_TIMEOUT_MS, LONG_WAIT_MS, TIMERS_MS } from './waiting-rules.mjs';
+import { LONG_WAIT_MS } from './waiting-rules.mjs';
 import { EVENT } from '../events.mjs';
 
 /**
@@ -158,9 +158,7 @@ export class MixedCaller extends Caller {
     const [token, startedAt] = [lock.fencingToken, scheduler.now];
     const outcome = await lock.release();
     world.note(token + 1, () => `${name} releases "${key}": ${outcome}`);
-    // A client that closes drops its timeouts, so a release that is under way waits for the store's reply.
-    const limitMs = rules.closedAt.has(this.node) ? 2 * COMMAND_TIMEOUT_MS : COMMAND_TIMEOUT_MS + TIMERS_MS;
-    if (scheduler.now - startedAt > limitMs) {
+    if (scheduler.now > rules.releaseDeadline(this.node, startedAt)) {
       world.violated(new Violation('liveness', `the release of ${name} outlasts the command timeout`));
     }
     if (outcome !== 'released') rules.hasExpiries = true;
@@ -178,7 +176,7 @@ export class MixedCaller extends Caller {
    * @param {Promise<unknown>} change
    * @param {boolean} mayBeRefused a downgrade is for a reader, and while another call has the write lock too
    */
-  async #tolerate({ node }, lock, change, mayBeRefused = false) {
+  async #tolerate({ name, node }, lock, change, mayBeRefused = false) {
     const { library, rules, scheduler } = this.#world;
     const since = scheduler.now;
     await change.catch((error) => {
@@ -188,7 +186,8 @@ export class MixedCaller extends Caller {
         LOCK_UNAVAILABLE: rules.isHindered(node, since),
         LOCK_ARGUMENT: mayBeRefused,
       };
-      if (!library.isLockError(error) || !expected[error.code]) throw error;
+      if (!library.isLockError(error) || !expected[error.code])
+        this.world.violated(new Violation('error', `${name} gets ${describe(error)}`));
     });
   }
 }

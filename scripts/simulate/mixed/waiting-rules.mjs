@@ -26,7 +26,7 @@ export const COMMAND_TIMEOUT_MS = 500;
 export const LONG_WAIT_MS = 50_000;
 
 /** How late a few timers in a row can fire, in ms. */
-export const TIMERS_MS = 10;
+const TIMERS_MS = 10;
 
 /** How much longer than `wait` a caller gets whose turn has come, in ms. */
 const GRACE_MS = 250;
@@ -93,6 +93,13 @@ export class WaitingRules {
   /** Whether a node's store has had a fault since a time. @param {Call['node']} node @param {number} since */
   isHindered({ name }, since) {
     return Math.max(this.#hinderedUntil.get(name) ?? -Infinity, this.#cutUntil) + AFTERMATH_MS >= since;
+  }
+
+  /** When a release must have ended. @param {Call['node']} node @param {number} startedAt */
+  releaseDeadline(node, startedAt) {
+    // A client that closes drops its timeouts, so a release that is under way waits for the store's reply.
+    const replyAt = this.closedAt.has(node) ? (this.#hinderedUntil.get(node.name) ?? 0) : 0;
+    return Math.max(startedAt + COMMAND_TIMEOUT_MS, replyAt) + TIMERS_MS;
   }
 
   /**

@@ -42,6 +42,8 @@ export class DeploymentLedger {
   calm;
   /** Pauses and cooldowns. @type {(Span & { isPause?: boolean })[]} */
   obstacles = [];
+  /** When the first node with the newest schedule started. */
+  changedAt = 0;
   /** @type {Run[]} */
   #runs = [];
   /** The result of each tick that has been due. @type {Map<number, string>} */
@@ -180,7 +182,9 @@ export class DeploymentLedger {
     }
     if (last?.outcome === 'failed') return last.isLast || undefined;
     const newest = Math.max(...this.#ticks.keys());
-    return version.kind === 'cron' && this.#ticks.get(newest)?.startsWith('not run') ? undefined : false;
+    // A tick missed before the task became an interval may show as missed until the interval's first call.
+    const hasTicks = version.kind === 'cron' || (last?.tick !== undefined && !this.#settledVersion(now));
+    return hasTicks && this.#ticks.get(newest)?.startsWith('not run') ? undefined : false;
   }
 
   /**
@@ -191,7 +195,7 @@ export class DeploymentLedger {
   #awaitsFirstRun({ version: { kind, period }, since }) {
     const last = this.#runs.at(-1) ?? { from: 0, to: 0 };
     const resumes = this.obstacles.filter(({ isPause }) => isPause).map(({ to }) => to - SKEW_MS);
-    const dueAt = Math.max(last.to - SKEW_MS, ...resumes) + 2 * period;
+    const dueAt = Math.max(last.to - SKEW_MS, this.changedAt - SKEW_MS, ...resumes) + 2 * period;
     return kind === 'interval' && last.from < since && this.now() > dueAt + OVERDUE_MS;
   }
 

@@ -93,7 +93,9 @@ export class DeploymentWorld extends World {
       const end = scheduler.now + ms;
       await this.#pass(1_000);
       if (this.isOver) return;
+      const old = this.#version;
       this.#version = /** @type {Version} */ (deployments.versions[version]);
+      if (old.kind !== this.#version.kind || old.period !== this.#version.period) calls.changedAt = scheduler.now;
       this.note(index, () => `STEP: ${kind} ${JSON.stringify(this.#version)}`);
       if (pauseMs > 0 && calls.calm && calls.calm.state !== 'removed') {
         calls.obstacles.push({ from: scheduler.now - SKEW_MS, to: scheduler.now + pauseMs + SKEW_MS, isPause: true });

@@ -253,6 +253,12 @@ const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: Reg
     /^error: .* gets LockTimeoutError/,
   ],
   [
+    'blames a connection that has recovered',
+    edit('if (!holder || unreachable) {', 'if (true) {'),
+    { ...mixedCalls(false, 0), seed: 2, topology: 'single', clients: 2, ms: 4_000, faults: [fault('cut', 10)] },
+    /^error: .* gets LockUnavailableError/,
+  ],
+  [
     'backs off for too long after a split vote',
     edit(
       'Math.min(leaseEndsInMs, this.nextBackoffMs())',

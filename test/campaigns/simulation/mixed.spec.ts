@@ -220,7 +220,7 @@ const BEYOND_LIMITS: [
   [
     'waits too long for a release when it closes',
     'const withCommandTimeout = createCommandTimeout(deadlines, settings.commandTimeoutMs);',
-    'const timed = createCommandTimeout(deadlines, settings.commandTimeoutMs); const withCommandTimeout = (...args) => timed(...args).finally(() => this.isShuttingDown && new Promise((resolve) => time.setTimeout(resolve, 1_050)));',
+    'const timed = createCommandTimeout(deadlines, settings.commandTimeoutMs); const withCommandTimeout = (...args) => timed(...args).finally(() => this.isShuttingDown && new Promise((resolve) => time.setTimeout(resolve, 550)));',
     /outlasts the command timeout/,
     1,
   ],
@@ -257,7 +257,7 @@ const BEYOND_LIMITS: [
     'async extend(hold, leaseMs) {',
     'async extend(hold, leaseMs) { if (leaseMs > hold.settings.ttlMs) await this.deps.withCommandTimeout(hold.key.text, new Promise(() => {}), 1);',
     /LockUnavailableError/,
-    51,
+    61,
   ],
   [
     'refuses to downgrade a sole writer',
@@ -299,15 +299,7 @@ const BEYOND_LIMITS: [
     'if (this.queues.size(key) === 0 && this.hasRoomFor(key, share))',
     'if ((!queue || this.queues.size(key) === 0) && this.hasRoomFor(key, share))',
     /: fairness: /,
-    20,
-  ],
-  [
-    'blames a connection that has recovered',
-    'if (!holder || unreachable) {',
-    'if (true) {',
-    /gets LockUnavailableError/,
-    51,
-    'single',
+    56,
   ],
   [
     'is unfair after the server has lost its scripts',
@@ -350,10 +342,15 @@ const BEYOND_LIMITS: [
 ];
 
 describe('A simulation with mixed calls', () => {
-  test('lets the members hash of a deleted lock expire', async () => {
-    const { figures } = await simulateSeeds(1_638, 1, ...MIXED);
-    expect(figures['broken rules']?.details).toEqual([]);
-  }, 60_000);
+  for (const [what, seed] of [
+    ['the members hash of a deleted lock', 1_638],
+    ["a closed client's release that waits for the store", 6_311],
+  ] as const) {
+    test(`excuses ${what}`, async () => {
+      const { figures } = await simulateSeeds(seed, 1, ...MIXED);
+      expect(figures['broken rules']?.details).toEqual([]);
+    }, 60_000);
+  }
 
   test('finds no broken rule in 100 seeds', async () => {
     const { code, figures } = await simulateSeeds(CAMPAIGN_SEED, 100, ...MIXED);

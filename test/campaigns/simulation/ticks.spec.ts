@@ -409,6 +409,20 @@ describe('The simulation of a scheduled task', () => {
       /: false alarm: /,
       75,
     ],
+    [
+      'a new interval is overdue at once',
+      'Math.max(stored?.at ?? now, resumedAt,',
+      'Math.max(last ? 0 : stored?.at ?? now, resumedAt,',
+      /: false alarm: /,
+      138,
+    ],
+    [
+      "a cron job's missed tick outlasts the first run of an interval",
+      'if (intervalOf(schedule)) return Infinity;',
+      'if (intervalOf(schedule) && runs[1]?.tick === undefined) return Infinity;',
+      /: false alarm: /,
+      9_075,
+    ],
   ];
   for (const [what, find, put, violation, seed] of mutants) failsIf(what, { find, put }, violation, seed);
 });
