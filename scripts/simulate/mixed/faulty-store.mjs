@@ -2,7 +2,7 @@ import { EVENT } from '../events.mjs';
 
 /**
  * @typedef {import('nestjs-redis-lock/store').LockStore} LockStore
- * @typedef {LockStore & { lastAcquire?: ReturnType<LockStore['acquire']> }} FaultyStore
+ * @typedef {LockStore & { lastAcquire?: ReturnType<LockStore['acquire']>, releaseEndedAt?: number }} FaultyStore
  */
 
 const DELAYS_MS = [5, 50, 300, 700];
@@ -57,7 +57,12 @@ export function faultyStore(world, name, inner) {
       });
       return store.lastAcquire;
     },
-    release: (command) => send(command.key, () => inner.release(command)),
+    release(command) {
+      const reply = send(command.key, () => inner.release(command));
+      const note = () => (store.releaseEndedAt = scheduler.now);
+      reply.then(note, note);
+      return reply;
+    },
     renew: (commands) =>
       commands.map((command) => send(command.key, async () => inner.renew([command])[0] ?? { status: 'gone' })),
     reduce: (command) => send(command.key, () => inner.reduce(command)),

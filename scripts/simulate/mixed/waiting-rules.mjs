@@ -98,7 +98,7 @@ export class WaitingRules {
   /** When a release must have ended. @param {Call['node']} node @param {number} startedAt */
   releaseDeadline(node, startedAt) {
     // A client that closes drops its timeouts, so a release that is under way waits for the store's reply.
-    const replyAt = this.closedAt.has(node) ? (this.#hinderedUntil.get(node.name) ?? 0) : 0;
+    const replyAt = this.closedAt.has(node) ? (this.world.storeOf(node).releaseEndedAt ?? 0) : 0;
     return Math.max(startedAt + COMMAND_TIMEOUT_MS, replyAt) + TIMERS_MS;
   }
 

@@ -31,7 +31,7 @@ export class DeploymentWorld extends World {
   #monitor;
   /** The version that newly started nodes run. */
   #version;
-  /** The ticks that a node with `catchUp` or `attempts` has reported as missed. @type {Set<number | undefined>} */
+  /** The ticks that a node with `catchUp` or `attempts` has reported as missed. @type {Set<number>} */
   #givenUp = new Set();
 
   /** @param {ConstructorParameters<typeof World>} args */
@@ -171,6 +171,9 @@ export class DeploymentWorld extends World {
     const guarded = (app.guarded = node.client.guard(NAME, work, { ...options, ...schedule }));
     const isPlain = !options.catchUp && !options.attempts;
     if (!isPlain) node.client.events.on('missed', ({ tick }) => this.#givenUp.add(tick));
+    // A node that shuts down leaves an interval's run to the others.
+    const maySkip = (/** @type {number | undefined} */ tick) =>
+      tick === undefined ? !isActive() : isPlain && this.#givenUp.has(tick);
     // A tick can fall between an old node whose clock is behind and a new one whose clock is ahead.
     if (kind === 'cron' && wallNow() % period < 2 * SKEW_MS) this.calls.due(after(wallNow()) - period);
     for (let next = after(wallNow()); isActive(); next = kind === 'cron' ? after(wallNow()) : next + period) {
@@ -179,15 +182,15 @@ export class DeploymentWorld extends World {
       job.lastExecution = new Date(wallNow());
       if (kind === 'cron') this.calls.due(next);
       await this.#pass(lateMs);
-      if (isActive()) void this.#call(guarded, kind === 'cron' ? next : undefined, isPlain);
+      if (isActive()) void this.#call(guarded, kind === 'cron' ? next : undefined, maySkip);
     }
   }
 
-  /** @param {() => Promise<unknown>} guarded @param {number | undefined} tick @param {boolean} isPlain */
-  async #call(guarded, tick, isPlain) {
+  /** @param {() => Promise<unknown>} guarded @param {number | undefined} tick @param {(tick?: number) => boolean} maySkip */
+  async #call(guarded, tick, maySkip) {
     const from = this.scheduler.now;
     try {
-      if ((await guarded()) || (isPlain && this.#givenUp.has(tick))) return;
+      if ((await guarded()) || maySkip(tick)) return;
       const to = this.scheduler.now;
       await this.sleep(TAKE_OVER_MS);
       this.calls.skipped({ from, to }, tick);
