@@ -178,7 +178,7 @@ describe('A semaphore (timing and commands)', () => {
     await fixture.sleep(3_200);
     await rest.release();
     await blocked;
-    await fixture.sleep(1_600);
+    await fixture.sleep(100);
     expect(served).toBe(8);
     await Promise.all(calls);
   });
