@@ -13,9 +13,9 @@ export const KEY = 'a';
 
 const LOCK = `lock:{${KEY}}`;
 
-/** The key's holders on a server, also those of unconfirmed grants. @param {Server} server @returns {Holder[]} */
-export function holdersOn({ data }) {
-  const { value, expiresAt = 0 } = data.entries.get(LOCK) ?? {};
+/** A lock's holders on a server, also those of unconfirmed grants. @param {Server} server @returns {Holder[]} */
+export function holdersOn({ data }, lock = LOCK) {
+  const { value, expiresAt = 0 } = data.entries.get(lock) ?? {};
   const fields =
     value instanceof Map
       ? [...value.keys()].map((member) => ({ member, score: Number(value.get('@until') ?? expiresAt) }))

@@ -15,8 +15,8 @@ import { TIMEOUT_MS } from './recovery-rules.mjs';
 const idOf = ({ machine }, member) => `${machine.name} ${member}`;
 
 /**
- * Recognizes the causes of a slow recovery that docs/guarantees.md admits to: a lost grant, a stale attempt, a failover,
- * and a release that a Redlock server refuses.
+ * Recognizes the causes of a slow recovery that the manual admits to: a lost grant, a stale attempt, a failover,
+ * and a release that a Redlock server refuses, or runs before a resent token write.
  */
 export class KnownLimits {
   /** @type {LostGrant[]} */
@@ -25,6 +25,10 @@ export class KnownLimits {
   #releasedAt = new Map();
   /** Those of them that a Redlock server has refused. @type {Set<string>} */
   #refused = new Set();
+  /** The token of each member's latest release, by `idOf`. @type {Map<string, string | undefined>} */
+  #releasedTokens = new Map();
+  /** The members whose release has overtaken the write of its token, by `idOf`. @type {Set<string>} */
+  #overtaken = new Set();
   /** When the lease that a stale attempt asked for ends, in ms of the server's clock. @type {Map<string, number>} */
   #staleUntil = new Map();
   /** The members that a failover has brought back, as holders or as waiters. @type {Set<string>} */
@@ -55,8 +59,9 @@ export class KnownLimits {
    * @param {import('./world/network.mjs').Line} line
    * @param {string} script
    * @param {readonly unknown[]} args
+   * @param {boolean} isResent because the server lacked the script
    */
-  see({ isOpen, server }, script, args) {
+  see({ isOpen, server }, script, args, isResent) {
     const { plan, scheduler, library } = this.world;
     const isRedlock = plan.topology === 'redlock';
     const { now } = scheduler;
@@ -77,6 +82,8 @@ export class KnownLimits {
         this.#releasedAt.set(id, now);
         if (isRedlock && server.refusal && server.refusal !== 'OOM') this.#refused.add(id);
       }
+      if (name === 'release') this.#releasedTokens.set(id, rest[0]);
+      if (name === 'token' && isResent && this.#releasedTokens.get(id) === rest[0]) this.#overtaken.add(id);
       // With a token, a release leaves the queue alone, and a hold under another token.
       if (name.endsWith('release') && rest[0] === '') this.#staleUntil.delete(id);
       if (!name.endsWith('acquire')) continue;
@@ -106,9 +113,20 @@ export class KnownLimits {
     return (
       this.#revived.has(member) ||
       this.#refused.has(idOf(server, member)) ||
+      this.isOvertaken(server, { member, expiresAt }) ||
       expiresAt <= (this.#staleUntil.get(idOf(server, member)) ?? 0) ||
       this.#recentGrants().some((grant) => grant.isPassedOver && grant.token === token && grant.at > lapsedBefore)
     );
+  }
+
+  /**
+   * Whether a copy runs out its lease because it still had the proposed token at its release.
+   *
+   * @param {Server} server
+   * @param {{ member: string, expiresAt: number }} copy
+   */
+  isOvertaken(server, { member, expiresAt }) {
+    return this.#overtaken.has(idOf(server, member)) && expiresAt <= this.leaseEndOf(server, member);
   }
 
   /** When a member's lease or grant must end, in ms of the server's clock. @param {Server} server @param {string} member */

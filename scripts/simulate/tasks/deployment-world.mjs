@@ -173,7 +173,7 @@ export class DeploymentWorld extends World {
     if (!isPlain) node.client.events.on('missed', ({ tick }) => this.#givenUp.add(tick));
     // A node that shuts down leaves an interval's run to the others.
     const maySkip = (/** @type {number | undefined} */ tick) =>
-      tick === undefined ? !isActive() : isPlain && this.#givenUp.has(tick);
+      tick === undefined ? !this.nodes.includes(node) : isPlain && this.#givenUp.has(tick);
     // A tick can fall between an old node whose clock is behind and a new one whose clock is ahead.
     if (kind === 'cron' && wallNow() % period < 2 * SKEW_MS) this.calls.due(after(wallNow()) - period);
     for (let next = after(wallNow()); isActive(); next = kind === 'cron' ? after(wallNow()) : next + period) {

@@ -259,6 +259,15 @@ const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: Reg
     /^error: .* gets LockUnavailableError/,
   ],
   [
+    'writes a token after its release, although the server has the script',
+    edit(
+      'return this.broadcast(tokenScript,',
+      'const last = this.servers.all.at(-1); const run = Object.getPrototypeOf(last).run.bind(last); last.run = async (script, ...rest) => { if (script === tokenScript) await new Promise((resolve) => this.servers.deadlines.schedule(5, resolve)); return run(script, ...rest); }; return this.broadcast(tokenScript,',
+    ),
+    { topology: 'redlock', servers: 3, aheadMs: 60_000, ms: 500, operations: ['once'] },
+    /^left behind: .* has closed/,
+  ],
+  [
     'backs off for too long after a split vote',
     edit(
       'Math.min(leaseEndsInMs, this.nextBackoffMs())',

@@ -174,6 +174,7 @@ describe('The rules for the time after a fault', () => {
     ['a stale attempt that queues its member again', 'single', 192_058],
     ['a waiter that a failover brings back', 'single', 811_385],
     ['a release that a Redlock server refuses', 'redlock', 3_459],
+    ['a release that overtakes the resent write of its token', 'redlock', 9_102_267],
   ] as const) {
     test(`excuse ${what}`, async () => {
       const { figures } = await simulateSeeds(seed, 1, '--topology', topology, '--json');

@@ -423,6 +423,13 @@ describe('The simulation of a scheduled task', () => {
       /: false alarm: /,
       9_075,
     ],
+    [
+      'a node leaves an interval to others without a shutdown',
+      'if (isScheduled(due) && locks.engine.isShuttingDown)',
+      'if (isScheduled(due) && (locks.engine.isShuttingDown || (!due.tick && time.wallNow() % 10 === 0)))',
+      /: vetoed: /,
+      21,
+    ],
   ];
   for (const [what, find, put, violation, seed] of mutants) failsIf(what, { find, put }, violation, seed);
 });
