@@ -149,7 +149,7 @@ const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: Reg
   ],
   [
     "doesn't wait for work in a shutdown",
-    edit('await this.waitUntil(() => keeper.holds.size === 0 && ![...requests].some(outlasts));'),
+    edit('while ((await this.waitUntil(isDone)) && !isDone());'),
     { faults: [fault('replace', 100)] },
     /^shutdown: /,
   ],
@@ -266,6 +266,12 @@ const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: Reg
     ),
     { topology: 'redlock', servers: 3, aheadMs: 60_000, ms: 500, operations: ['once'] },
     /^left behind: .* has closed/,
+  ],
+  [
+    'fails a token write without a forced release',
+    edit('if (remainingMs < 0) this.gone++;', 'if (true) this.gone++;'),
+    { ...REDLOCK, seed: 121, aheadMs: 60_000, ms: 100, operations: ['once'] },
+    /^error: nothing is wrong.* token was written/,
   ],
   [
     'backs off for too long after a split vote',
