@@ -274,6 +274,12 @@ const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: Reg
     /^error: nothing is wrong.* token was written/,
   ],
   [
+    'counts a cooldown from after the release, on skewed Redlock servers',
+    edit('setExpiry(rest) return answer(2)', 'setExpiry(rest + 60) return answer(2)'),
+    { seed: 2, topology: 'redlock', servers: 3, clockError: 1, ms: 1_000, operations: ['minHold'] },
+    /^free key: /,
+  ],
+  [
     'backs off for too long after a split vote',
     edit(
       'Math.min(leaseEndsInMs, this.nextBackoffMs())',
