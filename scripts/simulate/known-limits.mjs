@@ -16,7 +16,7 @@ const idOf = ({ machine }, member) => `${machine.name} ${member}`;
 
 /**
  * Recognizes the causes of a slow recovery that the manual admits to: a lost grant, a stale attempt, a failover,
- * and a release that a Redlock server refuses, or runs before a resent token write.
+ * a clock that is set back, and a release that a Redlock server refuses, or runs before a resent token write.
  */
 export class KnownLimits {
   /** @type {LostGrant[]} */
@@ -37,6 +37,8 @@ export class KnownLimits {
   #deaf = new Set();
   /** `leaseEndOf` each member, by the server's index, which a failover keeps. @type {Map<string, number[]>} */
   #leaseEnds = new Map();
+  /** When the latest of them ends in ms of true time, by `idOf`. @type {Map<string, number>} */
+  #trueEnds = new Map();
 
   /** @param {import('./world/world.mjs').World} world */
   constructor(world) {
@@ -110,7 +112,10 @@ export class KnownLimits {
   /** Whether a holder may have no caller. @param {Server} server @param {import('./key-state.mjs').Holder} holder */
   excusesHolder(server, { member, token, expiresAt }) {
     const lapsedBefore = this.world.scheduler.now - this.world.library.port.GRANT_CONFIRM_MS;
+    // A release is resent for one lease, which a clock that was set back outlasts.
+    const isProlonged = this.world.scheduler.now > (this.#trueEnds.get(idOf(server, member)) ?? Infinity);
     return (
+      isProlonged ||
       this.#revived.has(member) ||
       this.#refused.has(idOf(server, member)) ||
       this.isOvertaken(server, { member, expiresAt }) ||
@@ -154,6 +159,7 @@ export class KnownLimits {
     const ends = this.#leaseEnds.get(member) ?? [];
     ends[this.world.servers.indexOf(server)] = Math.max(this.leaseEndOf(server, member), server.data.nowMs + ms + 1);
     this.#leaseEnds.set(member, ends);
+    this.#trueEnds.set(idOf(server, member), this.world.scheduler.now + ms);
   }
 
   /** The lost grants that haven't lapsed yet, or did less than a poll ago. */

@@ -56,6 +56,16 @@ const MUTANTS: [excuse: string, fault: string, patch: Patch, scene: Scene, seed:
     { aims: [['server restarts', 'release', 2_100]] },
     1,
   ],
+  [
+    'a lease that a clock prolongs',
+    'gives up its release within the lease',
+    { find: 'elapsedSince(since) >= leaseMs +', put: 'elapsedSince(since) >=' },
+    {
+      aims: [['server restarts', 'release', 2_100]],
+      changes: { faults: [{ at: 0, kind: 'server clock is set', pick: 0, share: 0 }] },
+    },
+    1,
+  ],
   ['a lost message', 'polls late', POLLS_LATE, { aims: [['lost messages', 'release', 100]] }, 3],
   [
     'a lost grant that is passed over',
@@ -173,6 +183,7 @@ describe('The rules for the time after a fault', () => {
     ['a lost grant whose process polls for another waiter', 'single', 2_016],
     ['a stale attempt that queues its member again', 'single', 192_058],
     ['a waiter that a failover brings back', 'single', 811_385],
+    ["a lease that lasts longer because Redis's clock is set back", 'single', 9_308_116],
     ['a release that a Redlock server refuses', 'redlock', 3_459],
     ['a release that overtakes the resent write of its token', 'redlock', 9_102_267],
   ] as const) {
