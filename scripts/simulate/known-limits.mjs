@@ -16,7 +16,7 @@ const idOf = ({ machine }, member) => `${machine.name} ${member}`;
 
 /**
  * Recognizes the causes of a slow recovery that the manual admits to: a lost grant, a stale attempt, a failover,
- * a clock that is set back, and a release that a Redlock server refuses, or runs before a resent token write.
+ * a clock that is set back, and a release that a Redlock server refuses, or misses for lack of a script.
  */
 export class KnownLimits {
   /** @type {LostGrant[]} */
@@ -29,6 +29,8 @@ export class KnownLimits {
   #releasedTokens = new Map();
   /** The members whose release has overtaken the write of its token, by `idOf`. @type {Set<string>} */
   #overtaken = new Set();
+  /** The processes that have yet to resend a release with its script, by `idOf`. @type {Map<string, import('./world/machine.mjs').Machine>} */
+  #resending = new Map();
   /** When the lease that a stale attempt asked for ends, in ms of the server's clock. @type {Map<string, number>} */
   #staleUntil = new Map();
   /** The members that a failover has brought back, as holders or as waiters. @type {Set<string>} */
@@ -63,7 +65,7 @@ export class KnownLimits {
    * @param {readonly unknown[]} args
    * @param {boolean} isResent because the server lacked the script
    */
-  see({ isOpen, server }, script, args, isResent) {
+  see({ isOpen, server, machine }, script, args, isResent) {
     const { plan, scheduler, library } = this.world;
     const isRedlock = plan.topology === 'redlock';
     const { now } = scheduler;
@@ -82,6 +84,8 @@ export class KnownLimits {
       if (asking) this.#mayLease(server, asking, Math.max(...plan.ttls));
       if (/release|undo/.test(name)) {
         this.#releasedAt.set(id, now);
+        if (isResent) this.#resending.delete(id);
+        else if (isRedlock && !server.scripts.has(String(args[0]))) this.#resending.set(id, machine);
         if (isRedlock && server.refusal && server.refusal !== 'OOM') this.#refused.add(id);
       }
       if (name === 'release') this.#releasedTokens.set(id, rest[0]);
@@ -118,20 +122,25 @@ export class KnownLimits {
       isProlonged ||
       this.#revived.has(member) ||
       this.#refused.has(idOf(server, member)) ||
-      this.isOvertaken(server, { member, expiresAt }) ||
+      this.lackedScript(server, { member, expiresAt }) ||
       expiresAt <= (this.#staleUntil.get(idOf(server, member)) ?? 0) ||
       this.#recentGrants().some((grant) => grant.isPassedOver && grant.token === token && grant.at > lapsedBefore)
     );
   }
 
   /**
-   * Whether a copy runs out its lease because it still had the proposed token at its release.
+   * Whether a copy runs out its lease because a command had to be resent with its script: the release has overtaken the
+   * token write, or the client has closed first.
    *
    * @param {Server} server
    * @param {{ member: string, expiresAt: number }} copy
    */
-  isOvertaken(server, { member, expiresAt }) {
-    return this.#overtaken.has(idOf(server, member)) && expiresAt <= this.leaseEndOf(server, member);
+  lackedScript(server, { member, expiresAt }) {
+    const { isClosing, leaving } = this.world;
+    const id = idOf(server, member);
+    const sender = this.#resending.get(id);
+    const hasClosed = sender !== undefined && (isClosing || leaving.some(({ machine }) => machine === sender));
+    return (hasClosed || this.#overtaken.has(id)) && expiresAt <= this.leaseEndOf(server, member);
   }
 
   /** When a member's lease or grant must end, in ms of the server's clock. @param {Server} server @param {string} member */

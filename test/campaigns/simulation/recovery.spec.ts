@@ -66,6 +66,33 @@ const MUTANTS: [excuse: string, fault: string, patch: Patch, scene: Scene, seed:
     },
     1,
   ],
+  [
+    'a nested call whose turn comes too late',
+    'blames Redis before that turn',
+    {
+      find: 'await mutex.enter(request, createTimeoutError);',
+      put: 'await mutex.enter(request, (ms) => noReplyError(key.text, ms, undefined, true));',
+    },
+    {},
+    59,
+    'error',
+  ],
+  [
+    'a client that closes before it resends a script',
+    'resends no release while it is open',
+    {
+      find: 'if (!withSource && isNoScript(error))',
+      put: "if (!withSource && isNoScript(error) && calls[0].script.name !== 'release')",
+    },
+    {
+      topology: 'redlock',
+      aims: [
+        ['server forgets scripts', 'release', 0, 0.2],
+        ['server restarts', 'acquire', 11_000, 0.2],
+      ],
+    },
+    12,
+  ],
   ['a lost message', 'polls late', POLLS_LATE, { aims: [['lost messages', 'release', 100]] }, 3],
   [
     'a lost grant that is passed over',
@@ -183,6 +210,8 @@ describe('The rules for the time after a fault', () => {
     ['a lost grant whose process polls for another waiter', 'single', 2_016],
     ['a stale attempt that queues its member again', 'single', 192_058],
     ['a waiter that a failover brings back', 'single', 811_385],
+    ['a nested call whose turn comes at its deadline', 'single', 9_401_323],
+    ['a client that closes before it has resent a release with its script', 'redlock', 9_401_292],
     ["a lease that lasts longer because Redis's clock is set back", 'single', 9_308_116],
     ['a release that a Redlock server refuses', 'redlock', 3_459],
     ['a release that overtakes the resent write of its token', 'redlock', 9_102_267],
