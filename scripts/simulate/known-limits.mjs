@@ -1,3 +1,4 @@
+import { LONGEST } from './faults.mjs';
 import { clientOf, deafWaitersOn, holdersOn, waitersOn } from './key-state.mjs';
 import { TIMEOUT_MS } from './recovery-rules.mjs';
 
@@ -65,7 +66,7 @@ export class KnownLimits {
    * @param {readonly unknown[]} args
    * @param {boolean} isResent because the server lacked the script
    */
-  see({ isOpen, server, machine }, script, args, isResent) {
+  see({ isOpen, server, machine, clockLagMs }, script, args, isResent) {
     const { plan, scheduler, library } = this.world;
     const isRedlock = plan.topology === 'redlock';
     const { now } = scheduler;
@@ -95,8 +96,8 @@ export class KnownLimits {
       if (!name.endsWith('acquire')) continue;
       for (const grant of this.#recentGrants())
         grant.isPassedOver ||= grant.member !== member && clientOf(grant.member) === clientOf(member);
-      // Setting the server's clock back puts off the deadline.
-      const windowMs = server.steppedMs ? Infinity : TIMEOUT_MS;
+      // Setting the server's clock back puts off the deadline, and so does a slow reading of that clock.
+      const windowMs = TIMEOUT_MS + clockLagMs + this.#setBackMs;
       if (isOpen || now - (this.#releasedAt.get(id) ?? -Infinity) >= windowMs) continue;
       // On Redlock, the proposed token comes first.
       const [leaseMs, notAfterUs] = rest.slice(isRedlock ? 1 : 0);
@@ -161,6 +162,13 @@ export class KnownLimits {
   /** Whether a client's waiters may be out of the queue, from which a lapsed grant drops them. @param {string} client */
   excusesWaiters(client) {
     return this.#recentGrants().some(({ member, isPassedOver }) => isPassedOver && clientOf(member) === client);
+  }
+
+  /** How far servers' clocks have been set back so far, in ms. */
+  get #setBackMs() {
+    const { plan, scheduler } = this.world;
+    const steps = plan.faults.filter(({ kind, at }) => kind === 'server clock is set' && at <= scheduler.now);
+    return steps.reduce((sum, { share }) => sum + Math.max(0, 1 - 2 * share) * LONGEST.clock, 0);
   }
 
   /** A script may give a member a lease, rounded up. @param {Server} server @param {string} member @param {number} ms */
