@@ -22,8 +22,8 @@ const idOf = ({ machine }, member) => `${machine.name} ${member}`;
 export class KnownLimits {
   /** @type {LostGrant[]} */
   #lostGrants = [];
-  /** When each member's latest release or undo ran, by `idOf`, in ms of true time. @type {Map<string, number>} */
-  #releasedAt = new Map();
+  /** The members whose release or undo has run, by `idOf`. @type {Set<string>} */
+  #released = new Set();
   /** Those of them that a Redlock server has refused. @type {Set<string>} */
   #refused = new Set();
   /** The token of each member's latest release, by `idOf`. @type {Map<string, string | undefined>} */
@@ -63,13 +63,14 @@ export class KnownLimits {
    *
    * @param {import('./world/network.mjs').Line} line
    * @param {string} script
-   * @param {readonly unknown[]} args
-   * @param {boolean} isResent because the server lacked the script
+   * @param {import('./world/network.mjs').Command} command
    */
-  see({ isOpen, server, machine, clockLagMs }, script, args, isResent) {
+  see({ isOpen, server, machine, clockLagMs }, script, { name: verb, args, sentAt }) {
     const { plan, scheduler, library } = this.world;
     const isRedlock = plan.topology === 'redlock';
     const { now } = scheduler;
+    // A command brings its script along only if the server lacked it.
+    const isResent = verb === 'eval';
     server.tick(now);
     for (const member of isRedlock ? [] : waitersOn(server))
       this.#mayLease(server, member, library.port.GRANT_CONFIRM_MS);
@@ -84,7 +85,7 @@ export class KnownLimits {
       const asking = /acquire|renew/.test(name) ? member : name === 'release' && rest[2];
       if (asking) this.#mayLease(server, asking, Math.max(...plan.ttls));
       if (/release|undo/.test(name)) {
-        this.#releasedAt.set(id, now);
+        this.#released.add(id);
         if (isResent) this.#resending.delete(id);
         else if (isRedlock && !server.scripts.has(String(args[0]))) this.#resending.set(id, machine);
         if (isRedlock && server.refusal && server.refusal !== 'OOM') this.#refused.add(id);
@@ -96,9 +97,10 @@ export class KnownLimits {
       if (!name.endsWith('acquire')) continue;
       for (const grant of this.#recentGrants())
         grant.isPassedOver ||= grant.member !== member && clientOf(grant.member) === clientOf(member);
-      // Setting the server's clock back puts off the deadline, and so does a slow reading of that clock.
-      const windowMs = TIMEOUT_MS + clockLagMs + this.#setBackMs;
-      if (isOpen || now - (this.#releasedAt.get(id) ?? -Infinity) >= windowMs) continue;
+      // The deadline is rounded up, and late if the server's clock was read slowly or has fallen behind since.
+      const { rate } = server.machine;
+      const errorMs = 1 + clockLagMs + this.#setBackMs + Math.max(0, machine.rate - rate) * now;
+      if (isOpen || !this.#released.has(id) || (now - sentAt) * rate > TIMEOUT_MS + errorMs) continue;
       // On Redlock, the proposed token comes first.
       const [leaseMs, notAfterUs] = rest.slice(isRedlock ? 1 : 0);
       const { nowUs, nowMs } = server.data;

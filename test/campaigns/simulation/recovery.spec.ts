@@ -111,8 +111,8 @@ const MUTANTS: [excuse: string, fault: string, patch: Patch, scene: Scene, seed:
   [
     'a stale attempt',
     'gives it a late deadline',
-    { find: 'server.clock.timeAfter(left, at)', put: 'server.clock.timeAfter(left + 5_000, at)' },
-    { aims: [['stall', 'acquire', 5_000]], permits: 10 },
+    { find: 'server.clock.timeAfter(left, at)', put: 'server.clock.timeAfter(left + 1_200, at)' },
+    { aims: [['stall', 'acquire', 2_100]], permits: 10 },
     1,
   ],
   [
