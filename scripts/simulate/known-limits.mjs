@@ -120,9 +120,9 @@ export class KnownLimits {
   excusesHolder(server, { member, token, expiresAt }) {
     const lapsedBefore = this.world.scheduler.now - this.world.library.port.GRANT_CONFIRM_MS;
     // A release is resent for one lease, which a clock that was set back outlasts.
-    const isProlonged = this.world.scheduler.now > (this.#trueEnds.get(idOf(server, member)) ?? Infinity);
+    const isOverdue = this.world.scheduler.now > (this.#trueEnds.get(idOf(server, member)) ?? Infinity);
     return (
-      isProlonged ||
+      (isOverdue && expiresAt < server.data.nowMs + this.#setBackMs) ||
       this.#revived.has(member) ||
       this.#refused.has(idOf(server, member)) ||
       this.lackedScript(server, { member, expiresAt }) ||
