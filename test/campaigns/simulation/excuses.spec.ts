@@ -149,7 +149,7 @@ const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: Reg
   ],
   [
     "doesn't wait for work in a shutdown",
-    edit('while ((await this.waitUntil(isDone)) && !isDone());'),
+    edit('do await this.waitUntil(isDone); while (!isDone() && this.budgetMs > 0);'),
     { faults: [fault('replace', 100)] },
     /^shutdown: /,
   ],

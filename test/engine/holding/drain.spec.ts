@@ -1,4 +1,5 @@
-import { describe, expect, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import { createLockClient } from 'nestjs-redis-lock/core';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
 describe('A nested call that gets its lock with the last release of a drain', () => {
@@ -24,5 +25,42 @@ describe('A nested call that gets its lock with the last release of a drain', ()
     expect(isClosed).toBe(true);
     expect(await nested).toBe(outcome);
     await closed;
+  });
+});
+
+describe('A chain of nested calls, each of which starts the next,', () => {
+  const STEPS = 100;
+  afterEach(() => void jest.useRealTimers());
+
+  /** Closes a client during the first step, and returns how many steps began: ten of 100 ms outlast the drain. */
+  async function closeDuringChain(work: () => Promise<unknown>): Promise<number> {
+    const client = createLockClient({ store: 'memory', logger: { warn: () => undefined }, shutdown: { drain: 950 } });
+    let steps = 0;
+    await new Promise((resolve) => {
+      const step = async (): Promise<void> =>
+        client.run('batch', async () => {
+          if (++steps === 1) resolve(client.detached(async () => client.close()));
+          await work();
+          if (steps < STEPS) step().catch(() => undefined);
+        });
+      step().catch(() => undefined);
+    });
+    return steps;
+  }
+
+  test('ends with the drain, even if it never lets a timer fire', async () => {
+    jest.useFakeTimers();
+    const clock = jest.spyOn(performance, 'now');
+    const work = async () => clock.mockReturnValue(performance.now() + 100);
+    expect(await closeDuringChain(work)).toBe(11);
+  });
+
+  test('ends with the drain in a test that fakes timers but not the clock', async () => {
+    jest.useFakeTimers();
+    jest.spyOn(performance, 'now').mockReturnValue(performance.now());
+    jest.spyOn(Date, 'now').mockReturnValue(Date.now());
+    const steps = closeDuringChain(async () => new Promise((resolve) => setTimeout(resolve, 100)));
+    await jest.advanceTimersByTimeAsync(STEPS * 100);
+    expect(await steps).toBe(10);
   });
 });
