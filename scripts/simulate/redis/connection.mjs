@@ -197,7 +197,12 @@ export class SimulatedRedis extends EventEmitter {
       this.emit('reconnecting', ms);
       const { scheduler } = this.network;
       const machine = /** @type {Machine} */ (this.machine);
-      this.#retry = scheduler.schedule(machine, PHASE.timer, scheduler.dueIn(machine, ms), () => this.#connect(), ms);
+      const retry = () => {
+        // A suspension of the machine puts off the retry.
+        if (error) this.network.trouble(this.server(), 0);
+        this.#connect();
+      };
+      this.#retry = scheduler.schedule(machine, PHASE.timer, scheduler.dueIn(machine, ms), retry, ms);
     });
   }
 

@@ -211,6 +211,7 @@ describe('The rules for the time after a fault', () => {
     ['a stale attempt that queues its member again', 'single', 192_058],
     ['a waiter that a failover brings back', 'single', 811_385],
     ["a stale attempt after a slow reading of Redis's clock", 'single', 9_502_949],
+    ['a reconnection that a suspension puts off', 'single', 12_101_233],
     ['a nested call whose turn comes at its deadline', 'single', 9_401_323],
     ['a client that closes before it has resent a release with its script', 'redlock', 9_401_292],
     ["a lease that lasts longer because Redis's clock is set back", 'single', 9_308_116],
