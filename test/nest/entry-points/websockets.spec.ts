@@ -96,6 +96,9 @@ class OrdersGateway implements OnGatewayConnection<Client>, OnGatewayDisconnect 
     return this.streamOf(order);
   }
 
+  @SubscribeMessage('quiet')
+  quiet(): void {}
+
   @SubscribeMessage('slow')
   @LockedHandler('order:<data.id>', { wait: 0 })
   async slow(@MessageBody() order: OrderDto): Promise<WsResponse<string>> {
@@ -201,6 +204,13 @@ describeWithRedis('A locked gateway handler', () => {
         expect(orders.held).toEqual([true]);
       },
     );
+
+    test('leaves a handler alone that has no lock and returns nothing', async () => {
+      const { client } = await start();
+      client.send('quiet', {});
+      client.send('locked-above', { id: 7 });
+      expect(await client.next()).toEqual({ event: 'done', data: '7 under order:7' });
+    });
 
     test.each(STREAMS)('holds the lock until its Observable completes (%s)', async (stream) => {
       const { client, gateway: orders } = await start();
