@@ -46,7 +46,10 @@ class SentinelServer extends ServerProcess {
    */
   async knowsAll(replicas, sentinels) {
     const master = fields(await ask(this, 'SENTINEL', 'MASTER', name));
-    if (master.flags !== 'master' || Number(master['num-other-sentinels']) !== sentinels - 1) return false;
+    // A Sentinel hears of another before it connects to it. Until then, clients skip the other as `disconnected`.
+    const others = /** @type {unknown[]} */ (await ask(this, 'SENTINEL', 'SENTINELS', name)).map(fields);
+    const connected = others.filter((one) => one.flags === 'sentinel');
+    if (master.flags !== 'master' || connected.length !== sentinels - 1) return false;
     const known = /** @type {unknown[]} */ (await ask(this, 'SENTINEL', 'REPLICAS', name)).map(fields);
     const healthy = known.filter((one) => one.flags === 'slave' && one['master-link-status'] === 'ok');
     return healthy.length === replicas;
