@@ -1,5 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { UseFilters } from '@nestjs/common';
+import { ApolloDriver } from '@nestjs/apollo';
+import { Controller, Get, UseFilters, UseGuards } from '@nestjs/common';
+import { GraphQLModule, Query, Resolver } from '@nestjs/graphql';
 import {
   ConnectedSocket,
   MessageBody,
@@ -212,6 +214,32 @@ describeWithRedis('A locked gateway handler', () => {
       expect(await client.next()).toEqual({ event: 'done', data: '7 under order:7' });
     });
 
+    test('runs if the client disconnects during a guard', async () => {
+      const [guarding, left, saved] = [deferred(), deferred(), deferred<string>()];
+      const canActivate = async () => {
+        guarding.resolve();
+        await left.promise;
+        return true;
+      };
+      @WebSocketGateway()
+      class Drafts {
+        handleDisconnect = () => left.resolve();
+
+        @UseGuards({ canActivate })
+        @SubscribeMessage('save')
+        @Locked('draft')
+        async save() {
+          saved.resolve(currentLock().key);
+        }
+      }
+      const { connect } = await gateway(fixture, library, { providers: [Drafts] });
+      const client = await connect();
+      client.send('save', {});
+      await guarding.promise;
+      client.leave();
+      expect(await saved.promise).toBe('draft');
+    });
+
     test.each(STREAMS)('holds the lock until its Observable completes (%s)', async (stream) => {
       const { client, gateway: orders } = await start();
       client.send(stream, { id: 7 });
@@ -246,6 +274,29 @@ describeWithRedis('A locked gateway handler', () => {
       await elsewhere.release();
       await fixture.expectNothingLocked();
       expect(orders.source.observed).toBe(false);
+    });
+  });
+
+  test('still maps lock errors if it is a route or a resolver too', async () => {
+    @Controller()
+    @Resolver()
+    class Totals {
+      @Get()
+      @SubscribeMessage('route')
+      @Locked('total', { wait: 0 })
+      async route() {}
+
+      @Query('total')
+      @SubscribeMessage('resolver')
+      @Locked('total', { wait: 0 })
+      async resolver() {}
+    }
+    const imports = [GraphQLModule.forRoot({ driver: ApolloDriver, typeDefs: 'type Query { total: Int }' })];
+    const server = await fixture.server({ imports, controllers: [Totals], providers: [Totals] });
+    await fixture.lockElsewhere('total');
+    expect((await server.get('/')).status).toBe(429);
+    expect((await server.post('/graphql', { query: '{ total }' })).json).toMatchObject({
+      errors: [{ message: 'System busy, please try later' }],
     });
   });
 });

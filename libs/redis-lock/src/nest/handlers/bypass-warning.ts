@@ -5,7 +5,7 @@ import { findDirectCaller } from '../locked/direct-callers.js';
 import { overridesOf } from '../locked/method-lock-registry.js';
 import type { LockService } from '../service/lock.service.js';
 import { isMock } from '../service/mocked-service.js';
-import { isHandler } from './handler-interceptors.js';
+import { isHandler } from '../http/handler-kinds.js';
 
 /** Logs the first call that bypasses a handler's interceptor, as those of most packages for queues or commands do. */
 export class BypassWarning {
