@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { ApolloDriver } from '@nestjs/apollo';
 import { Controller, Get, UseFilters, UseGuards } from '@nestjs/common';
-import { GraphQLModule, Query, Resolver } from '@nestjs/graphql';
+import { GraphQLModule, Resolver } from '@nestjs/graphql';
 import {
   ConnectedSocket,
   MessageBody,
@@ -12,7 +12,7 @@ import {
   type WsResponse,
 } from '@nestjs/websockets';
 import { currentLock, Locked, LockedHandler } from 'nestjs-redis-lock';
-import { Observable, Subject } from 'rxjs';
+import { Observable, of, Subject } from 'rxjs';
 import { NestFixture } from '../support/nest-fixture.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
@@ -277,26 +277,39 @@ describeWithRedis('A locked gateway handler', () => {
     });
   });
 
-  test('still maps lock errors if it is a route or a resolver too', async () => {
+  test('still maps lock errors if it is a route too', async () => {
     @Controller()
-    @Resolver()
+    @WebSocketGateway()
     class Totals {
       @Get()
-      @SubscribeMessage('route')
+      @SubscribeMessage('total')
       @Locked('total', { wait: 0 })
-      async route() {}
-
-      @Query('total')
-      @SubscribeMessage('resolver')
-      @Locked('total', { wait: 0 })
-      async resolver() {}
+      async total() {}
     }
-    const imports = [GraphQLModule.forRoot({ driver: ApolloDriver, typeDefs: 'type Query { total: Int }' })];
-    const server = await fixture.server({ imports, controllers: [Totals], providers: [Totals] });
+    const { server } = await gateway(fixture, 'ws', { controllers: [Totals], providers: [Totals] });
     await fixture.lockElsewhere('total');
     expect((await server.get('/')).status).toBe(429);
+  });
+
+  test('serves messages, and still maps lock errors, if it is a resolver too', async () => {
+    @Resolver('Query')
+    @WebSocketGateway()
+    class Totals {
+      @SubscribeMessage('total')
+      @Locked('total', { wait: 0 })
+      total(): Observable<WsResponse<number>> {
+        return of({ event: 'done', data: 7 });
+      }
+    }
+    const imports = [GraphQLModule.forRoot({ driver: ApolloDriver, typeDefs: 'type Query { total: Int }' })];
+    const { server, connect } = await gateway(fixture, 'ws', { imports, providers: [Totals] });
+    const client = await connect();
+    client.send('total', {});
+    expect(await client.next()).toEqual({ event: 'done', data: 7 });
+    await fixture.expectNothingLocked();
+    await fixture.lockElsewhere('total');
     expect((await server.post('/graphql', { query: '{ total }' })).json).toMatchObject({
-      errors: [{ message: 'System busy, please try later' }],
+      errors: [{ extensions: { code: 'LOCK_BUSY' } }],
     });
   });
 });
