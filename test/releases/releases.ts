@@ -18,4 +18,5 @@ export const RELEASES: readonly string[] = [
   '79befe0051e0f65e518bc16d6d6cf9e7484f2259',
   '1c3dc1b3f7ac646a9396e4a94797b785e1bb92e6',
   '1998f1e0c2641ecda605e187706d64ae40b21603',
+  'b5bb8195b08ae20cb7bfaba5e2ffdd36059444d7',
 ];
