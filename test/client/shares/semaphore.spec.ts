@@ -1,7 +1,8 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { LockTimeoutError, type LockHandle, type Semaphore } from 'nestjs-redis-lock/core';
 import { expectBetween } from '../../support/bounds.js';
 import type { ClientFixture } from '../../support/client-fixture.js';
+import { internalsOf } from '../../support/internals.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { timed, rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
@@ -181,6 +182,75 @@ describe('A semaphore (timing and commands)', () => {
     await fixture.sleep(100);
     expect(served).toBe(8);
     await Promise.all(calls);
+  });
+
+  test.each([false, true])('serves its waiters in a few round trips after a loss of data, fair: %s', async (fair) => {
+    const [mine, theirs] = twoNodes(65);
+    await haveListened(async () => mine.inspect(), mine, theirs, { take: 65 });
+    // Calls that succeed at once let the process queue more members.
+    await mine.acquire();
+    for (let n = 0; n < 64; n++) await mine.run(() => undefined);
+    await theirs.acquire({ take: 64 });
+    const calls = Array.from({ length: 64 }, async () => mine.acquire({ fair, wait: '1m' }).then(() => fixture.now));
+    await waitFor(async () => (await theirs.inspect()).queued === 64);
+    fixture.latency = 20;
+    await fixture.redis.del(await fixture.redis.keys(`${fixture.redisKey('pool')}*`));
+    const servedAt = await Promise.all(calls);
+    expectBetween(Math.max(...servedAt) - Math.min(...servedAt), 20, 150);
+  });
+
+  test('serves all waiters after a loss of data, although their grants overtake the replies to their polls', async () => {
+    const client = fixture.client();
+    const mine = client.semaphore('pool', { permits: 2 });
+    const theirs = fixture.client().semaphore('pool', { permits: 2 });
+    await haveListened(async () => mine.inspect(), mine, theirs, { take: 2 });
+    await theirs.acquire({ take: 2 });
+    const work = async (): Promise<number> => fixture.sleep(10).then(() => fixture.now);
+    const calls = Array.from({ length: 20 }, async () => mine.run(work, { fair: true, wait: '1m' }));
+    await waitFor(async () => (await theirs.inspect()).queued === 20);
+    const { store } = internalsOf(client).deps;
+    const acquire = store.acquire.bind(store);
+    jest.spyOn(store, 'acquire').mockImplementation(async (command) => {
+      const reply = await acquire(command);
+      if (reply.status === 'held') await fixture.sleep(50);
+      return reply;
+    });
+    await fixture.redis.del(await fixture.redis.keys(`${fixture.redisKey('pool')}*`));
+    const doneAt = await Promise.all(calls);
+    expectBetween(Math.max(...doneAt) - Math.min(...doneAt), 90, 500);
+  });
+
+  test('serves all waiters after a loss of data, although the next two leave during their polls', async () => {
+    const [mine, theirs] = twoNodes(8);
+    await haveListened(async () => mine.inspect(), mine, theirs, { take: 8 });
+    await theirs.acquire({ take: 8 });
+    const leaving = new AbortController();
+    const [first, ...others] = Array.from({ length: 8 }, async (_, n) =>
+      mine.acquire({ fair: true, wait: '1m', ...([1, 2].includes(n) && { signal: leaving.signal }) }),
+    );
+    await waitFor(async () => (await theirs.inspect()).queued === 8);
+    fixture.latency = 20;
+    await fixture.redis.del(await fixture.redis.keys(`${fixture.redisKey('pool')}*`));
+    await first;
+    const [settled, firstAt] = [Promise.allSettled(others), fixture.now];
+    await fixture.sleep(5);
+    leaving.abort();
+    await settled;
+    expectBetween(fixture.now - firstAt, 20, 150);
+  });
+
+  test("doesn't make all waiters of a process poll each time that a cooldown ends", async () => {
+    const [mine, theirs] = twoNodes(8);
+    await haveListened(async () => mine.inspect(), mine, theirs, { take: 8 });
+    for (let n = 0; n < 8; n++) {
+      await theirs.run(() => undefined, { minHold: '2s' });
+      await fixture.sleep(100);
+    }
+    const calls = Array.from({ length: 8 }, async () => mine.run(async () => fixture.sleep(2_000), { wait: '1m' }));
+    await waitFor(async () => (await theirs.inspect()).queued === 8);
+    const log = await fixture.commandLog();
+    await Promise.all(calls);
+    expectBetween(await log.count('acquire'), 8, 24);
   });
 
   test('hands permits over to local waiters, each with its own token', async () => {

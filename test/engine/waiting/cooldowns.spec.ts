@@ -36,6 +36,18 @@ describe.each(['redis', 'redlock', 'memory'] as const)('When a cooldown ends on 
   });
 });
 
+describe('Fair callers that wait for a cooldown', () => {
+  const fixture = VirtualFixture.use();
+
+  test("don't all poll each time that it ends", async () => {
+    const client = fixture.client();
+    const log = await fixture.commandLog();
+    const options = { fair: true, minHold: 200, wait: '1m' } as const;
+    await Promise.all(Array.from({ length: 50 }, async () => client.run('a', () => undefined, options)));
+    expectBetween(await log.count('acquire'), 50, 6 * 50);
+  });
+});
+
 describe('A holder that keeps its key', () => {
   const fixture = VirtualFixture.use();
 

@@ -278,6 +278,18 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     if (this.dedicated.size > 0 || this.contenders.size > 1) this.pollAll(contender);
   }
 
+  /**
+   * A lock also becomes free whenever a cooldown ends. The next contenders' replies tell whether places were lost. Two
+   * of each list poll, so that their number doubles with each round trip for as long as they find room.
+   */
+  onFoundFree(contender: Contender): void {
+    const isNext = (other: Contender): boolean => other !== contender && other.canPoll;
+    for (let count = 0; count < 2; count++) {
+      this.contenders.find(isNext)?.sendAttempt();
+      this.dedicated.find(isNext)?.sendAttempt();
+    }
+  }
+
   /** Makes all contenders poll, one after another, except for one that has just received a reply. */
   pollAll(except?: Contender): void {
     if (this.isPollingAll) return;
