@@ -74,6 +74,21 @@ describe('The inbox of a client', () => {
     }
   });
 
+  test("isn't reopened if the replies of two polls only overtake their grants", async () => {
+    const { client, link } = fixture.client();
+    const { client: other } = fixture.client();
+    const theirs = [await other.acquire('a'), await other.acquire('b')];
+    const callers = ['a', 'b'].map((each) => outcomeOf(client.acquire(each, { wait: '1h' })));
+    await fixture.pass(10);
+    const { opened } = link;
+    Object.assign(link.faults, { lateGrants: 2, byMs: 4 });
+    for (const lock of theirs) await lock.release();
+    link.reconnect();
+    await fixture.pass(100);
+    expect(callers.map(({ value }) => value?.held)).toEqual([true, true]);
+    expect(link.opened).toBe(opened);
+  });
+
   test('makes waiters leave the queue and poll once subscribing is forbidden', async () => {
     const { client, link } = fixture.client();
     await wait(client, key);
