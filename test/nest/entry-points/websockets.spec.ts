@@ -277,16 +277,22 @@ describeWithRedis('A locked gateway handler', () => {
     });
   });
 
-  test('still maps lock errors if it is a route too', async () => {
+  test('serves messages, and still maps lock errors, if it is a route too', async () => {
     @Controller()
     @WebSocketGateway()
     class Totals {
       @Get()
       @SubscribeMessage('total')
       @Locked('total', { wait: 0 })
-      async total() {}
+      total(): Observable<WsResponse<number>> {
+        return of({ event: 'done', data: 7 });
+      }
     }
-    const { server } = await gateway(fixture, 'ws', { controllers: [Totals], providers: [Totals] });
+    const { server, connect } = await gateway(fixture, 'ws', { controllers: [Totals], providers: [Totals] });
+    const client = await connect();
+    client.send('total', {});
+    expect(await client.next()).toEqual({ event: 'done', data: 7 });
+    await fixture.expectNothingLocked();
     await fixture.lockElsewhere('total');
     expect((await server.get('/')).status).toBe(429);
   });

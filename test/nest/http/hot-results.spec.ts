@@ -1,5 +1,6 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, jest, test } from '@jest/globals';
-import { Controller, Post } from '@nestjs/common';
+import { Controller, Post, Scope } from '@nestjs/common';
 import { MessagePattern, type ClientProxy } from '@nestjs/microservices';
 import { lastValueFrom, toArray } from 'rxjs';
 import { InlineInterceptor, runInterceptorsInline } from '../../../libs/redis-lock/src/nest/http/inline-interceptor.js';
@@ -22,6 +23,8 @@ describeWithRedis('A handler without a lock that returns client.emit()', () => {
     @Post('async')
     @MessagePattern('async')
     async saved(): Promise<unknown> {
+      // Without an `await`, such a route fails since Nest 11.2, also without the module.
+      await setImmediate();
       return client.emit('created', {});
     }
   }
@@ -29,10 +32,30 @@ describeWithRedis('A handler without a lock that returns client.emit()', () => {
   test.each(PLATFORMS)('succeeds as a route on %s', async (platform) => {
     ({ client } = await microservice(fixture, 'TCP', {}));
     const server = await fixture.server({ platform, controllers: [Orders] });
-    expect([await server.post('/plain'), await server.post('/async')]).toMatchObject([
-      { status: 201 },
-      { status: 201 },
-    ]);
+    // A route's first request takes the interceptor out of its list.
+    for (const path of ['/plain', '/plain', '/async', '/async']) expect((await server.post(path)).status).toBe(201);
+  });
+
+  test('succeeds without an await as a request-scoped route, also if that is bound on the instance', async () => {
+    @Controller({ scope: Scope.REQUEST })
+    class Scoped {
+      constructor() {
+        this.bound = this.bound.bind(this);
+      }
+
+      @Post('plain')
+      async plain(): Promise<unknown> {
+        return client.emit('created', {});
+      }
+
+      @Post('bound')
+      async bound(): Promise<unknown> {
+        return client.emit('created', {});
+      }
+    }
+    ({ client } = await microservice(fixture, 'TCP', {}));
+    const server = await fixture.server({ controllers: [Scoped] });
+    for (const path of ['/plain', '/plain', '/bound', '/bound']) expect((await server.post(path)).status).toBe(201);
   });
 
   test.each(['plain', 'async'])('sends no reply as a message handler: %s', async (pattern) => {
