@@ -86,6 +86,14 @@ export class ReportController {
   async web(): Promise<Response> {
     return new Response(Readable.toWeb(this.reports.stream) as ReadableStream);
   }
+
+  /** Like the result of `fetch` from the package undici. */
+  @Get('foreign/:id')
+  @LockedHandler('report:<params.id>', { wait: 0 })
+  async foreign(): Promise<object> {
+    const { status, type, headers, body } = await this.web();
+    return { [Symbol.toStringTag]: 'Response', status, type, headers, body };
+  }
 }
 
 /** Starts the application above, and records its lock events. */

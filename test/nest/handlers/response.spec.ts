@@ -23,7 +23,7 @@ describeWithRedis('A locked handler', () => {
       }
     });
 
-    test.each(['file', 'res', 'next', 'generator', 'readable', 'web'])(
+    test.each(['file', 'res', 'next', 'generator', 'readable', 'web', 'foreign'])(
       `holds its lock until a streamed response has ended: %s on ${platform}`,
       async (route) => {
         const { server, reports, released } = await start();

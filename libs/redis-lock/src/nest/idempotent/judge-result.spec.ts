@@ -33,6 +33,7 @@ test.each<[string, Partial<typeof PLAIN>, result: string, status: number, isUnse
   ['plain data', {}, 'complete', 201, false],
   ['an error status', { status: 402 }, 'failed', 402, false],
   ['an error Response', { body: new Response(null, { status: 402 }) }, 'failed', 201, false],
+  ['one of another class', { body: { [Symbol.toStringTag]: 'Response', status: 503 } }, 'failed', 201, false],
   ['its own response', sent(200), 'incomplete', 200, false],
   ['its own 504', sent(504), 'failed', 504, false],
   ['a cancellation', { isUnsubscribed: true }, 'complete', 201, true],
