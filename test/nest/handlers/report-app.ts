@@ -97,8 +97,8 @@ export class ReportController {
 }
 
 /** Starts the application above, and records its lock events. */
-export async function startReports(fixture: NestFixture, platform: Platform) {
-  const server = await fixture.server({ controllers: [ReportController], providers: [Reports], platform });
+export async function startReports(fixture: NestFixture, platform: Platform, controller = ReportController) {
+  const server = await fixture.server({ controllers: [controller], providers: [Reports], platform });
   const reports = server.app.get(Reports);
   fixture.closeLater(() => {
     reports.leave.resolve();

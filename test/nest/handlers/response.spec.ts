@@ -4,7 +4,7 @@ import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
-import { startReports } from './report-app.js';
+import { ReportController, startReports } from './report-app.js';
 
 describeWithRedis('A locked handler', () => {
   const fixture = NestFixture.use();
@@ -39,6 +39,19 @@ describeWithRedis('A locked handler', () => {
         expect(released).toHaveLength(1);
       },
     );
+
+    test(`holds its lock for @Res() if a class decorator returns a proxy on ${platform}`, async () => {
+      const proxy = new Proxy(ReportController, {});
+      for (const key of Reflect.getMetadataKeys(ReportController))
+        Reflect.defineMetadata(key, Reflect.getMetadata(key, ReportController), proxy);
+      const { server, reports } = await startReports(fixture, platform, proxy);
+      reports.stream.write('first ');
+      const stream = await server.open('/res/7');
+      await stream.untilText('first ');
+      expect((await server.get('/passthrough/7')).status).toBe(429);
+      reports.stream.end('last');
+      await fixture.expectNothingLocked();
+    });
 
     test.each(['file', 'res'])(
       `releases its lock if the client disconnects from a stream: %s on ${platform}`,
