@@ -137,6 +137,8 @@ export class TaskChecker {
       const isFree = await parts.taskLocks.isFreeFor(ifFreeFor);
       if (!isFree || owner.hasStartingCall() || parts.locks.engine.isShuttingDown) return;
     }
-    await (run ? owner.startWithoutCall({ ...run, wait: 0 }, view) : updateRecord(parts, view));
+    if (run) return owner.startWithoutCall({ ...run, wait: 0 }, view);
+    parts.taskLocks.recordUpdates++;
+    await updateRecord(parts, view).finally(() => parts.taskLocks.recordUpdates--);
   }
 }

@@ -48,6 +48,9 @@ export function needsTickLock(due: DueRun): due is DueRun & { readonly tick: num
  * keeps runs from overlapping.
  */
 export class TaskLocks {
+  /** How many of this node's checks are acquiring or holding the task's lock only to update the record. */
+  recordUpdates = 0;
+
   constructor(
     private readonly locks: LockRunner,
     private readonly task: TaskDefinition,
@@ -147,7 +150,10 @@ export class TaskLocks {
   /** Whether a node holds the lock only to report a problem or to record a new schedule, and not for a run. */
   private async isBookkeeping(found: LockHolder | undefined): Promise<boolean> {
     const { locks, task } = this;
-    const isBrief = found && found.holder !== COOLDOWN_HOLDER && found.remainingMs <= BRIEF_LOCK.ttlMs;
+    // No holder is known while another caller on this node is acquiring the lock.
+    const isBrief = found
+      ? found.holder !== COOLDOWN_HOLDER && found.remainingMs <= BRIEF_LOCK.ttlMs
+      : this.recordUpdates > 0;
     if (!isBrief || !locks.deps.store.answers) return false;
     return (await new TaskRecordStore(locks, task.name).read())?.record.runs.some(isRunning) === false;
   }
