@@ -72,12 +72,16 @@ function stateOfTick(
 }
 
 /** The time from which the record has followed this node's schedule. */
-function followedSince(facts: Facts, { schedule, noticedAt }: ScheduleView): number {
+function followedSince(facts: Facts, { schedule, noticedAt, upSince, fired }: ScheduleView): number {
   const { schedule: text, since, declared } = facts.record;
   // Plain tasks don't update `text`, so after a rollback it can match even though another schedule applied in between.
   if (text === schedule.text)
     return (latestDeclared(facts)?.schedule ?? text) === text ? since : Math.max(since, noticedAt);
   // The declared next tick is still due if the new schedule has it too, as when only the notation has changed.
   const isSameTick = declared?.schedule === text && declared.nextTick === schedule.next(declared.at);
-  return isSameTick ? Math.max(since, declared.at) : facts.now;
+  if (isSameTick) return Math.max(since, declared.at);
+  // A tick that has fired on this node is left to `catchUp`, if that can run or report it now. The ticks from before
+  // the node was up may belong to another schedule, so they aren't.
+  if (!fired || facts.record.open || currentPause(facts.settings, facts.now)) return facts.now;
+  return Math.min(facts.now, Math.max(upSince, fired.firstTick - 1));
 }
