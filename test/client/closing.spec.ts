@@ -1,4 +1,4 @@
-import { expect, jest, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { createLockClient, LockShutdownError } from 'nestjs-redis-lock/core';
 import { connected } from '../support/connected.js';
 import { dailyTask } from '../support/daily-task.js';
@@ -6,6 +6,7 @@ import { internalsOf } from '../support/internals.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { describeWithRedis, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
+import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
 import { deferred } from '../support/wait-for.js';
 
 describeWithRedis('Background work that is running while its client closes', () => {
@@ -54,5 +55,23 @@ describeWithRedis('A client that closes while a command is in flight', () => {
       await closing.close();
       await other.close();
     }
+  });
+});
+
+describe('A `refused` listener that closes a client which is closing', () => {
+  const fixture = VirtualFixture.use();
+
+  test('joins the first call, and starts no second shutdown', async () => {
+    const locks = fixture.client();
+    const drain = jest.spyOn(internalsOf(locks).engine.shutdown, 'drain');
+    const storeClose = jest.spyOn(internalsOf(locks).deps.store, 'close');
+    const lock = await fixture.client().acquire('order');
+    const waiters = Promise.allSettled([locks.acquire('order'), locks.acquire('order')]);
+    await fixture.sleep(100);
+    const closes: Promise<void>[] = [];
+    locks.events.on('refused', () => void closes.push(locks.close()));
+    await Promise.all([locks.close(), ...closes, waiters]);
+    await lock.release();
+    expect([closes.length, drain.mock.calls.length, storeClose.mock.calls.length]).toEqual([2, 1, 1]);
   });
 });
