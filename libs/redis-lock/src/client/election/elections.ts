@@ -1,6 +1,7 @@
 import { Election, type ElectionOptions, type ElectionDeps } from './election.js';
 import { resolveLockSettings } from '../options/lock-settings.js';
 import { type LockSettings } from '../../engine/model/settings.js';
+import { runInBackground } from '../../shared/async-context.js';
 import { assertOptionsObject, throwInvalidOption } from '../../shared/invalid-option.js';
 
 /** Used instead of `Infinity`, which logs a warning after a minute. A leader is meant to keep its lock. */
@@ -39,7 +40,8 @@ export class Elections {
   start(deps: ElectionDeps): Election {
     const election = new Election(deps);
     this.active.add(election);
-    void election.finished.then(() => this.active.delete(election));
+    // A pending promise keeps the context in which it was made, such as a request's.
+    runInBackground(() => void election.finished.then(() => this.active.delete(election)));
     return election;
   }
 
