@@ -10,7 +10,8 @@ import {
   type NestInterceptor,
   type Provider,
 } from '@nestjs/common';
-import { APP_INTERCEPTOR, ApplicationConfig, ExternalContextCreator } from '@nestjs/core';
+import { APP_INTERCEPTOR, ApplicationConfig, ExternalContextCreator, type NestContainer } from '@nestjs/core';
+import { InterceptorsContextCreator } from '@nestjs/core/interceptors/interceptors-context-creator.js';
 import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
 import { LockBusyError, RedisLockModule } from 'nestjs-redis-lock';
 import { concat, lastValueFrom, map, of, tap, timer, type Observable } from 'rxjs';
@@ -208,6 +209,26 @@ describeWithRedis("The module's interceptor", () => {
     copy.runInterceptorsInline(server.app.get(ExternalContextCreator));
     expect(consumer.intercept).not.toBe(intercept);
     expect((await server.get('/rejects')).status).toBe(429);
+  });
+
+  test("maps the errors of another package's handler, even if a wrapper copies its list", async () => {
+    const server = await fixture.server({});
+    const consumer: { intercept: unknown } = InterceptorsConsumer.prototype;
+    const intercept = consumer.intercept as (...args: unknown[]) => unknown;
+    fixture.closeLater(() => (consumer.intercept = intercept));
+    consumer.intercept = (list: unknown[], ...rest: unknown[]) => intercept.call(consumer, [...list], ...rest);
+    const unset = [undefined, undefined, undefined, undefined, undefined] as const;
+    const handle = server.app.get(ExternalContextCreator).create({}, refuse, 'refuse', ...unset, 'graphql');
+    await expect(handle()).rejects.toMatchObject({ extensions: { code: 'LOCK_BUSY' } });
+  });
+
+  test("runs an interceptor that a wrapper adds to a transport's list", async () => {
+    const { app } = await fixture.server({});
+    const container = Reflect.get(app, 'container') as NestContainer;
+    const list = new InterceptorsContextCreator(container, app.get(ApplicationConfig)).create({}, refuse, '');
+    list.push({ intercept: () => of('intercepted') });
+    const result = await new InterceptorsConsumer().intercept(list, [], {}, refuse, async () => 'plain', 'rpc');
+    expect([list.length, await lastValueFrom(result as Observable<string>)]).toEqual([1, 'intercepted']);
   });
 
   test('gives the same responses if Nest calls it as an ordinary interceptor', async () => {

@@ -4,8 +4,7 @@ import { CONTROLLER_WATERMARK, METHOD_METADATA, PATH_METADATA } from '@nestjs/co
 // None of the packages that set this metadata has to be installed.
 const GATEWAY_METADATA = 'websockets:message_mapping';
 const GATEWAY_CLASS_METADATA = 'websockets:is_gateway';
-const PATTERN_METADATA = 'microservices:pattern';
-const OTHER_METADATA = [PATTERN_METADATA, 'graphql:resolver_type', 'graphql:resolve_property'];
+const OTHER_METADATA = ['microservices:pattern', 'graphql:resolver_type', 'graphql:resolve_property'];
 
 /** Whether a method has the metadata of Nest's route decorators. */
 export function isRoute(method: object): boolean {
@@ -16,10 +15,9 @@ function isGatewayHandler(method: object): boolean {
   return Reflect.hasMetadata(GATEWAY_METADATA, method);
 }
 
-/** Whether a method looks like a route or a resolver, and no gateway calls it. */
-export function isRouteOrResolver(type: object, method: object): boolean {
-  if (isGatewayHandler(method)) return false;
-  if (isHandler(method)) return isRoute(method) || !Reflect.hasMetadata(PATTERN_METADATA, method);
+/** Whether a method looks like a route, and no gateway calls it. */
+export function isRouteWithoutGateway(type: object, method: object): boolean {
+  if (isHandler(method)) return isRoute(method) && !isGatewayHandler(method);
   // A method that is bound or wrapped on the instance has lost its metadata.
   return Reflect.hasMetadata(CONTROLLER_WATERMARK, type) && !Reflect.hasMetadata(GATEWAY_CLASS_METADATA, type);
 }
