@@ -38,7 +38,9 @@ test('every example is a whole code block', () => {
 
 describe.each(['mts', 'cts'])('In a .%s file, the hover', (extension) => {
   const DECORATORS =
-    'CronLocked FencedHandler Idempotent IdempotentHandler Leader LockDefaults Locked LockedHandler'.split(' ');
+    'CronLocked FencedHandler IdempotencyKey Idempotent IdempotentHandler Leader LockDefaults Locked LockedHandler'.split(
+      ' ',
+    );
   const file = join(root, `app.${extension}`);
   const source = `import { ${DECORATORS.join(', ')}, } from 'nestjs-redis-lock';
     import { LockHealthIndicator, } from 'nestjs-redis-lock/terminus';`;
@@ -68,7 +70,7 @@ describe.each(['mts', 'cts'])('In a .%s file, the hover', (extension) => {
       compilerOptions: { experimentalDecorators: true },
       reportDiagnostics: true,
     });
-    expect(code).toMatch(new RegExp(`^@${name}\\(`, 'm'));
+    expect(code).toMatch(new RegExp(`(^|\\()@${name}\\(`, 'm'));
     expect(diagnostics).toEqual([]);
     expect(outputText).toMatch(new RegExp(`__decorate\\(\\[[^]*\\b${name}\\(`));
   });

@@ -1,5 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import type { Type } from '@nestjs/common';
+import { GatewayTimeoutException, type Type } from '@nestjs/common';
 import { lockKey } from 'nestjs-redis-lock';
 import { NestFixture, PLATFORMS, type Platform } from '../../nest/support/nest-fixture.js';
 import type { TestServer } from '../../nest/support/test-server.js';
@@ -37,9 +37,14 @@ describeWithRedis('The idempotency reference', () => {
       given: { charge, lockKey },
       ...(replace && { replace }),
     });
-    const nodes = await twoNodes(async () =>
+    return { nodes: await serve(platform, PaymentsController), charged, answer: () => answered.resolve() };
+  }
+
+  /** Starts a controller on two nodes, behind a guard that sets the user. */
+  async function serve(platform: Platform, controller: Type) {
+    return twoNodes(async () =>
       fixture.server({
-        controllers: [PaymentsController],
+        controllers: [controller],
         platform,
         configure: (app) =>
           app.useGlobalGuards({
@@ -51,7 +56,6 @@ describeWithRedis('The idempotency reference', () => {
           }),
       }),
     );
-    return { nodes, charged, answer: () => answered.resolve() };
   }
 
   describe.each(PLATFORMS)('has a payment route on %s', (platform) => {
@@ -69,6 +73,28 @@ describeWithRedis('The idempotency reference', () => {
       for (const node of [other, one]) expect(await pay(node)).toMatchObject({ status: 201, json: { id: 'charge 1' } });
       expect(await pay(one, { tenant: '4' })).toMatchObject({ status: 201, json: { id: 'charge 2' } });
       expect(charged).toEqual(['3:7:k1', '4:7:k1']);
+    });
+
+    test.each([
+      [PAGE, '3:7:k1'],
+      ['docs/idempotent.md', '7:k1'],
+    ])('in %s that gives its provider one key, however a retry spells the header', async (page, key) => {
+      const charge = jest.fn(async (_amount: number, _key: string) => {
+        throw new GatewayTimeoutException('The provider has charged, but its reply was lost');
+      });
+      const recipe = await importRecipe<{ PaymentsController: Type }>(page, 'class PaymentsController', {
+        given: { charge },
+      });
+      const [one, other] = await serve(platform, recipe.PaymentsController);
+      for (const [node, header] of [
+        [one, 'k1'],
+        [other, '"k1"'],
+        [one, 'k1, k1'],
+      ] as const) {
+        expect((await pay(node, { 'idempotency-key': header })).status).toBe(504);
+        await unlocked();
+      }
+      expect(charge.mock.calls.map(([, given]) => given)).toEqual([key, key, key]);
     });
 
     test('that runs twice if its interceptor moves above @IdempotentHandler', async () => {

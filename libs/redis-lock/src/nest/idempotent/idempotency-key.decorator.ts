@@ -22,7 +22,15 @@ const keyParameter = createParamDecorator((_data: unknown, context: ExecutionCon
  *
  * The value is `undefined` if the request has no such header, as is possible with `required: false` or without
  * `@IdempotentHandler`. Then give the parameter a default, `key: string = randomUUID()`, or all such requests get the
- * same provider's key.
+ * same provider's key. A header with several keys, or with a blank or too long one, gets a 400.
+ *
+ * >```ts
+ * >@Post('payments')
+ * >@IdempotentHandler('payments:<user.id>')
+ * >pay(@IdempotencyKey() key: string) { … }
+ * >```
+ *
+ * @throws LockArgumentError when the handler is called, if that isn't for an HTTP request.
  */
 export function IdempotencyKey(): ParameterDecorator {
   return keyParameter();
