@@ -2,7 +2,7 @@ import { EVENT } from '../events.mjs';
 
 /**
  * @typedef {import('nestjs-redis-lock/store').LockStore} LockStore
- * @typedef {LockStore & { lastAcquire?: ReturnType<LockStore['acquire']>, releaseEndedAt?: number }} FaultyStore
+ * @typedef {LockStore & { lastAcquire?: ReturnType<LockStore['acquire']>, releaseEndedAt?: number, instance?: string }} FaultyStore
  */
 
 const DELAYS_MS = [5, 50, 300, 700];
@@ -41,6 +41,7 @@ export function faultyStore(world, name, inner) {
     if (before === 'lost') throw new LockUnavailableError(key, 'the command was lost');
     if (before === 'late') await delay();
     const reply = await run();
+    world.lastCommandAt.set(key, scheduler.now);
     const after = drawFault('reply');
     if (after === 'lost') throw new LockUnavailableError(key, 'the reply was lost');
     if (after === 'late') await delay();
@@ -69,7 +70,7 @@ export function faultyStore(world, name, inner) {
     holders: (key) => inner.holders(key),
     inspect: (key) => inner.inspect(key),
     grants: (instance, listener) =>
-      inner.grants(instance, {
+      inner.grants((store.instance = instance), {
         granted(grant) {
           const fault = drawFault('grant');
           if (fault === 'late') void delay().then(() => listener.granted(grant));

@@ -1,3 +1,4 @@
+import { clientOf, grantedOn, holdersOn, waitersOn } from '../key-state.mjs';
 import { Violation } from '../ledger.mjs';
 import { World } from '../world/world.mjs';
 import { faultyStore } from './faulty-store.mjs';
@@ -11,9 +12,14 @@ import { COMMAND_TIMEOUT_MS, WaitingRules } from './waiting-rules.mjs';
 
 const CHECK_EVERY_MS = 50;
 
+/** When the key of an unconfirmed grant expires, in ms. A queue expires sooner. See docs/protocol.md. */
+const GRANT_KEY_MS = 8_000;
+
 /** A world whose callers combine options at random, on one Redis or in memory. */
 export class MixedWorld extends World {
   rules = new WaitingRules(this);
+  /** When a store last answered a command for each key. @type {Map<string, number>} */
+  lastCommandAt = new Map();
   /** The stores, keyed by node name. @type {Map<string, FaultyStore>} */
   #stores = new Map();
   /** @type {Set<string>} */
@@ -75,6 +81,25 @@ export class MixedWorld extends World {
     const what = `token ${token} of "${key}"`;
     if (this.#tokens.has(what)) this.violated(new Violation('order', `${what} is used twice`));
     this.#tokens.add(what);
+  }
+
+  /**
+   * Until when the Redis keys of a free lock may remain, if all of its waiters' clients have closed during a fault.
+   *
+   * @returns {[key: string, until: number][]}
+   */
+  abandonedKeys() {
+    const [server] = this.servers;
+    if (!server) return [];
+    server.tick(this.scheduler.now);
+    const closed = this.rules.closedInFault.map(([node]) => this.storeOf(node).instance);
+    return [...this.lastCommandAt].flatMap(([key, at]) => {
+      const lock = `lock:{${key}}`;
+      const waiters = [...grantedOn(server, lock), ...waitersOn(server, lock)];
+      const isAbandoned = waiters.length > 0 && waiters.every((member) => closed.includes(clientOf(member)));
+      if (!isAbandoned || holdersOn(server, lock).length > 0) return [];
+      return [lock, `${lock}:queue`, `${lock}:members`].map((name) => [name, at + GRANT_KEY_MS + 1]);
+    });
   }
 
   async #watch() {

@@ -67,6 +67,11 @@ export class WaitingRules {
     return Math.max(0, this.#faultsEnd - this.world.scheduler.now) + POLL_CAP_MS + AFTERMATH_MS;
   }
 
+  /** The nodes that closed during a fault, and when. */
+  get closedInFault() {
+    return [...this.closedAt].filter(([node, at]) => this.isHindered(node, at));
+  }
+
   /** @param {Call} call */
   called(call) {
     const rivals = [...this.#open].filter(({ key }) => key === call.key);
@@ -205,8 +210,9 @@ export class WaitingRules {
     const { plan, library } = this.world;
     // A client that closes during a fault can't resend its releases, so its locks and grants stay until they expire.
     const leaseMs = Math.max(library.port.GRANT_CONFIRM_MS, ...plan.ttls);
-    const closed = [...this.closedAt].filter(([node, at]) => this.isHindered(node, at));
-    const expiries = closed.map(([{ name }, at]) => Math.max(at, this.#hinderedUntil.get(name) ?? 0) + leaseMs);
+    const expiries = this.closedInFault.map(
+      ([{ name }, at]) => Math.max(at, this.#hinderedUntil.get(name) ?? 0) + leaseMs,
+    );
     return Math.max(this.#cutUntil, ...this.#hinderedUntil.values(), ...expiries);
   }
 

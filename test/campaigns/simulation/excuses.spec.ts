@@ -40,6 +40,16 @@ const mixedCalls = (expiries: boolean, storeFaults: number): Partial<Plan> => ({
   aimed: undefined,
   mixed: { keys: ['a'], expiries, storeFaults },
 });
+const CLOSES_IN_FAULT: Partial<Plan> = {
+  seed: 20_903_600,
+  ms: 100,
+  operations: [],
+  aimed: undefined,
+  callers: 2,
+  ttls: [300],
+  faults: [{ ...fault('replace', 22, 0.3), pick: 0.95 }],
+  mixed: { keys: ['a', 'a', 'b'], expiries: true, storeFaults: 0.3 },
+};
 const REDLOCK: Partial<Plan> = { topology: 'redlock', servers: 3, aimed: undefined };
 const intervalOnRedlock = (period: number): Partial<Plan> => ({
   ...REDLOCK,
@@ -251,6 +261,18 @@ const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: Reg
     edit('const pauseMs = backoffDelay(failures++,', 'const pauseMs = 300 + backoffDelay(failures++,'),
     { ...mixedCalls(false, 0.1), seed: 3_088 },
     /^error: .* gets LockTimeoutError/,
+  ],
+  [
+    'keeps the key of a lapsed grant for too long, after its client has closed during a fault',
+    edit('GRANT_LEASE_MS = 8_000', 'GRANT_LEASE_MS = 8_500'),
+    CLOSES_IN_FAULT,
+    /^left behind: lock:{a} /,
+  ],
+  [
+    'keeps a queue for too long, after its client has closed during a fault',
+    edit('QUEUE_MS = 5 * POLL_CAP_MS', 'QUEUE_MS = 8_500'),
+    CLOSES_IN_FAULT,
+    /^left behind: lock:{a}:queue /,
   ],
   [
     'blames a connection that has recovered',

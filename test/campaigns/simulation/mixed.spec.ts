@@ -345,6 +345,7 @@ describe('A simulation with mixed calls', () => {
   for (const [what, seed] of [
     ['the members hash of a deleted lock', 1_638],
     ["a closed client's release that waits for the store", 6_311],
+    ['the lapsed grant of a client that has closed during a fault', 20_903_582],
   ] as const) {
     test(`excuses ${what}`, async () => {
       const { figures } = await simulateSeeds(seed, 1, ...MIXED);
