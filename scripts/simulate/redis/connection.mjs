@@ -20,6 +20,8 @@ class Stream {
   bytesRead = 0;
   connecting = true;
   destroyed = false;
+  /** Whether the client has stopped sending. Replies still arrive. */
+  writableEnded = false;
 
   /** @param {(error?: Error) => void} close */
   constructor(close) {
@@ -27,7 +29,7 @@ class Stream {
   }
 
   get writable() {
-    return !this.destroyed;
+    return !this.destroyed && !this.writableEnded;
   }
 
   cork() {}
@@ -162,7 +164,7 @@ export class SimulatedRedis extends EventEmitter {
   /** @param {string} name @param {readonly import('./server.mjs').Arg[]} args */
   #send(name, args) {
     const line = this.#line;
-    if (this.status !== 'ready' || !line) return Promise.reject(new Error(NOT_WRITABLE));
+    if (this.status !== 'ready' || !line || !this.stream.writable) return Promise.reject(new Error(NOT_WRITABLE));
     return new Promise((resolve, reject) => this.#ask(line, { name, args, resolve, reject }));
   }
 
@@ -174,9 +176,20 @@ export class SimulatedRedis extends EventEmitter {
     line.ask(command.name, command.args, (answer) => {
       if (!unanswered.delete(command)) return;
       stream.bytesRead++;
-      if (answer instanceof Error) command.reject(answer);
-      else command.resolve(answer);
+      if (answer instanceof Error) {
+        if (this.options['reconnectOnError']?.(answer)) this.#endStream(stream);
+        command.reject(answer);
+      } else command.resolve(answer);
+      if (stream.writableEnded && unanswered.size === 0) stream.destroy();
     });
+  }
+
+  /** Lets the commands in flight get their replies before the reconnect, as ioredis does. @param {Stream} stream */
+  #endStream(stream) {
+    stream.writableEnded = true;
+    const { scheduler } = this.network;
+    const [machine, ms] = [/** @type {Machine} */ (this.machine), this.options['disconnectTimeout']];
+    scheduler.schedule(machine, PHASE.timer, scheduler.dueIn(machine, ms), () => stream.destroy(), ms);
   }
 
   /** @param {Error} [error] */
