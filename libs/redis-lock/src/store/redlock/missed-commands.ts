@@ -24,11 +24,10 @@ export class MissedCommands {
 
   addRelease(server: RedisConnection, call: ReleaseCall, { retryable }: LockUnavailableError): void {
     if (!retryable) return;
-    // Only a lost connection keeps it once more: READONLY causes a reconnect, so resending after that would loop.
     this.defer(server, MAX_PER_SERVER, async () =>
       server
         .run(releaseScript, call.key, call.keys, call.args)
-        .catch((error: LockUnavailableError) => server.isReady || this.addRelease(server, call, error)),
+        .catch((error: LockUnavailableError) => this.addRelease(server, call, error)),
     );
   }
 
