@@ -47,21 +47,6 @@ describeWithRedisServer('A lasting refusal is logged once, shown, and cleared wi
     expect(await episodeOf(client, repair)).toEqual(['partly_refusing', expect.stringContaining('lacks a permission')]);
   });
 
-  test('no room for the connections that wait for replicas', async () => {
-    const master = await fixture.ownRedis('--repl-diskless-sync-delay', '0');
-    const replica = await fixture.ownRedis('--replicaof', '127.0.0.1', String(master.port));
-    await waitFor(async () => isInSync(replica));
-    const client = fixture.client({ connection: master.url, replicas: { ack: 1 }, commandTimeout: '1s' });
-    await connected(client);
-    const admin = fixture.userClient({}, master.url);
-    await admin.config('SET', 'maxclients', 1);
-    await waitFor(async () => (await rejection(client.acquire('order', { wait: 0 }))) && lines().length > 0);
-    expect(await episodeOf(client, async () => admin.config('SET', 'maxclients', 100))).toEqual([
-      'partly_refusing',
-      expect.stringContaining('raise maxclients'),
-    ]);
-  });
-
   test('a stalled replica', async () => {
     const master = await fixture.ownRedis('--repl-diskless-sync-delay', '0');
     const replica = await fixture.ownRedis('--replicaof', '127.0.0.1', String(master.port));

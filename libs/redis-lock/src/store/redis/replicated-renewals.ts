@@ -2,9 +2,7 @@ import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { formatHold } from '../layout.js';
 import type { LockStore, RenewCommand, RenewReply, ReplicaDemand } from '../lock-store.js';
 import type { ConnectedReplicas } from './connection/connected-replicas.js';
-import type { RedisConnection } from './connection/redis-connection.js';
 import type { Servers } from './connection/servers.js';
-import { explainRedisError } from './errors/redis-errors.js';
 import { physicalKey } from './physical-key.js';
 import { renewScript } from './scripts/renew.js';
 import { shareRenewScript } from './scripts/shares/renew.js';
@@ -28,12 +26,11 @@ export class ReplicatedRenewals {
     const [lock, owner] = [physicalKey(prefix, key), formatHold(command)];
     replicas.addRequirement(demand.ack);
     const outcome = await servers.route(key, lock, async (server, asking) => {
-      const pending = server.replicaPool.replicate(key, demand, (connection) =>
+      const replicated = await server.replicaPool.replicate(key, demand, (connection) =>
         share
           ? connection.run(shareRenewScript, key, [lock], [owner, share.permits, leaseMs, 'write'], undefined, asking)
           : connection.run(renewScript, key, [lock], [owner, leaseMs, 'write'], undefined, asking),
       );
-      const replicated = await pending.catch((error: LockUnavailableError) => noteRefusal(server, error));
       if (replicated) replicas.recordAcknowledged(server, replicated.acknowledged, replicated.wanted);
       return replicated;
     });
@@ -44,11 +41,4 @@ export class ReplicatedRenewals {
     const what = `${acknowledged} of ${wanted} replicas acknowledged it within ${demand.timeoutMs} ms, so it was released`;
     throw new LockUnavailableError(key, what, { mayHaveRun: false, acknowledged });
   }
-}
-
-/** A ping uses the open connection, so only these renewals find out that the server refuses new ones. */
-function noteRefusal(server: RedisConnection, error: LockUnavailableError): never {
-  if (server.isReady && error.retryable && !error.recovering && explainRedisError(error.cause))
-    server.refusals.onRefused(error);
-  throw error;
 }
