@@ -181,6 +181,8 @@ export const nodeRows = [
   { name: 'node-26', what: 'Node 26: the quick tests that run in parallel', node: '26', reduced: IS_FULL_RUN },
 ];
 
+const grpc = { '@grpc/grpc-js': '1.14.7', '@grpc/proto-loader': '0.8.1' };
+
 /** Each of these Nest versions forwards client messages differently. `hasBuffer`: the version has `drainBuffer`. */
 export const grpcRows = ['10.4.8', nest10['@nestjs/core'], '11.0.20', nest11['@nestjs/core']].map((version) => ({
   name: `grpc-${version}`,
@@ -189,8 +191,26 @@ export const grpcRows = ['10.4.8', nest10['@nestjs/core'], '11.0.20', nest11['@n
   packages: {
     // The `=` keeps `--latest` from installing a newer version.
     ...Object.fromEntries(['common', 'core', 'microservices'].map((name) => [`@nestjs/${name}`, `=${version}`])),
-    '@grpc/grpc-js': '1.14.7',
-    '@grpc/proto-loader': '0.8.1',
+    ...grpc,
+    ...compiler,
+    ...common,
+    ...ioredis5,
+  },
+}));
+
+export const transportsRows = [nest10, nest11].map(({ '@nestjs/core': version }) => ({
+  name: `transports-nest${version.split('.')[0]}`,
+  what: `An app that takes no lock, on each transport of Nest ${version}`,
+  reduced: IS_FULL_RUN,
+  packages: {
+    ...Object.fromEntries(
+      ['common', 'core', 'microservices', 'websockets', 'platform-express', 'platform-socket.io', 'platform-ws'].map(
+        (name) => [`@nestjs/${name}`, version],
+      ),
+    ),
+    'socket.io-client': '4.8.4',
+    ws: '8.23.1',
+    ...grpc,
     ...compiler,
     ...common,
     ...ioredis5,

@@ -36,13 +36,23 @@ const NO_FRAMES = '--no-async-context-frame';
 const CONTEXT_SPECS = ['shared/.*-context', 'transactions/holding'];
 const NO_FRAMES_STEP = ['env', `NODE_OPTIONS=${NO_FRAMES}`, 'npm', 'test', '--', ...CONTEXT_SPECS];
 
+// The newest Nest of each major version, and the newest compatible tracers and Bun.
+const MATRIX_ROWS = [
+  'newcomer-nest10',
+  'newcomer-nest11',
+  'newcomer-nest12',
+  'transports-nest10',
+  'transports-nest11',
+  'tracing',
+  'bun',
+];
+
 const STEPS = [
   ['npm', 'test'],
   ['npm', 'test', '--', ...CONNECTION_SPECS, ...FRAMEWORK_SPECS],
   ['env', 'TEST_IOREDIS=5', 'npm', 'test', '--', ...CONNECTION_SPECS],
   NO_FRAMES_STEP,
-  // The newest Nest of each major version, and the newest compatible tracers and Bun.
-  ['npm', 'run', 'matrix', '--', '--latest', '--only', 'newcomer-nest10,newcomer-nest11,newcomer-nest12,tracing,bun'],
+  ['npm', 'run', 'matrix', '--', '--latest', '--only', MATRIX_ROWS.join(',')],
 ];
 
 const copy = await CheckoutCopy.make();
