@@ -239,6 +239,30 @@ describe('A semaphore (timing and commands)', () => {
     expectBetween(fixture.now - firstAt, 20, 150);
   });
 
+  test.each([false, true])('serves its waiters whenever a cooldown frees several permits, fair: %s', async (fair) => {
+    const other = fixture.client();
+    const mine = fixture.client().semaphore('pool', { permits: 15 });
+    const theirs = other.semaphore('pool', { permits: 15 });
+    await haveListened(async () => mine.inspect(), mine, theirs, { take: 15 });
+    // Calls that succeed at once let the process queue more members.
+    for (let n = 0; n < 15; n++) await mine.run(() => undefined);
+    // The reply to a poll then overtakes the grants that it has caused.
+    const server = fixture.servers[0]!;
+    const publish = server.publish.bind(server);
+    jest.spyOn(server, 'publish').mockImplementation((channel, message) => {
+      void fixture.sleep(2).then(() => publish(channel, message));
+      return 1;
+    });
+    const began = fixture.now;
+    const cooldowns = [1_000, 1_250, 1_500];
+    for (const minHold of cooldowns) await theirs.run(() => undefined, { take: 5, minHold });
+    await other.close();
+    const calls = cooldowns
+      .flatMap((ms) => Array<number>(5).fill(ms))
+      .map(async (ms) => mine.acquire({ fair, wait: '1m' }).then(() => fixture.now - began - ms));
+    expectBetween(Math.max(...(await Promise.all(calls))), 0, 30);
+  });
+
   test("doesn't make all waiters of a process poll each time that a cooldown ends", async () => {
     const [mine, theirs] = twoNodes(8);
     await haveListened(async () => mine.inspect(), mine, theirs, { take: 8 });

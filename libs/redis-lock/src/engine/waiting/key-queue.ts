@@ -279,10 +279,11 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   }
 
   /**
-   * A lock also becomes free whenever a cooldown ends. The next contenders' replies tell whether places were lost. Two
-   * of each list poll, so that their number doubles with each round trip for as long as they find room.
+   * A cooldown or a lease has ended, or Redis has lost the queue. The next contenders poll until one finds no room: its
+   * reply tells whether places were lost, and when to poll again. Two of each list poll, so that their number doubles
+   * with each round trip.
    */
-  onFoundFree(contender: Contender): void {
+  onFoundRoom(contender: Contender): void {
     const isNext = (other: Contender): boolean => other !== contender && other.canPoll;
     for (let count = 0; count < 2; count++) {
       this.contenders.find(isNext)?.sendAttempt();
