@@ -12,10 +12,16 @@ import { renewScript } from '../../libs/redis-lock/src/store/redis/scripts/renew
 import { shareAcquireScript } from '../../libs/redis-lock/src/store/redis/scripts/shares/acquire.js';
 import { shareReleaseScript } from '../../libs/redis-lock/src/store/redis/scripts/shares/release.js';
 import { shareRenewScript } from '../../libs/redis-lock/src/store/redis/scripts/shares/renew.js';
+import { acquireScript as redlockAcquireScript } from '../../libs/redis-lock/src/store/redlock/scripts/acquire.js';
+import { batchScript as redlockBatchScript } from '../../libs/redis-lock/src/store/redlock/scripts/batch.js';
+import { releaseScript as redlockReleaseScript } from '../../libs/redis-lock/src/store/redlock/scripts/release.js';
+import { renewScript as redlockRenewScript } from '../../libs/redis-lock/src/store/redlock/scripts/renew.js';
+import { tokenScript } from '../../libs/redis-lock/src/store/redlock/scripts/token.js';
+import { undoScript } from '../../libs/redis-lock/src/store/redlock/scripts/undo.js';
 import { needsPrivateServer, redisOptions } from './redis.js';
 import { waitFor } from './wait-for.js';
 
-export type ScriptName = 'acquire' | 'inspect' | 'keepAnswer' | 'readAnswer' | 'release' | 'renew';
+export type ScriptName = 'acquire' | 'inspect' | 'keepAnswer' | 'readAnswer' | 'release' | 'renew' | 'token' | 'undo';
 
 /** A command that a client sent to Redis. */
 export interface Command {
@@ -43,6 +49,11 @@ const names = new Map<string, ScriptName>([
   [shareAcquireScript.sha, 'acquire'],
   [shareReleaseScript.sha, 'release'],
   [shareRenewScript.sha, 'renew'],
+  [redlockAcquireScript.sha, 'acquire'],
+  [redlockReleaseScript.sha, 'release'],
+  [redlockRenewScript.sha, 'renew'],
+  [tokenScript.sha, 'token'],
+  [undoScript.sha, 'undo'],
 ]);
 
 /** `+1339518083.107412 [0 127.0.0.1:60866] "evalsha" "…"`. A command from inside a script has the address `lua`. */
@@ -118,6 +129,17 @@ export class CommandLog {
     return (await this.all()).map(({ command }) => command[0]?.toLowerCase());
   }
 
+  /** How often each script or other command was sent so far. The calls in a batch count singly. */
+  async tally(): Promise<Record<string, number>> {
+    const counts: Record<string, number> = {};
+    for (const { command } of (await this.all()).flatMap(unbatched)) {
+      const [name = '', sha = ''] = command;
+      const label = names.get(sha) ?? name.toLowerCase();
+      counts[label] = (counts[label] ?? 0) + 1;
+    }
+    return counts;
+  }
+
   /** The channels that were subscribed to so far. A SUBSCRIBE that is repeated on one connection counts once. */
   async subscriptions(): Promise<string[]> {
     const sent = (await this.all()).filter(({ command }) => command[0]?.toLowerCase() === 'subscribe');
@@ -137,13 +159,14 @@ export class CommandLog {
 /** The calls in a batch, as if each had been sent alone. */
 function unbatched(sent: Command): Command[] {
   const [name = '', sha, count, ...args] = sent.command;
-  if (sha !== batchScript.sha) return [sent];
+  const batch = [batchScript, redlockBatchScript].find((each) => each.sha === sha);
+  if (!batch) return [sent];
   const keys = args.splice(0, Number(count));
   const fence = keys.pop() ?? '';
   const calls: Command[] = [];
   while (args.length > 0) {
     const [called, callCount, argCount] = args.splice(0, 3);
-    const script = [acquireScript, releaseScript].find((each) => each.name === called) ?? renewScript;
+    const script = batch.scripts.find((each) => each.name === called) as typeof renewScript;
     const shared = args.splice(0, Number(argCount) - 1);
     for (const first of args.splice(0, Number(callCount))) {
       const own = [...keys.splice(0, 2), fence].slice(0, script.keys.length);
