@@ -198,16 +198,22 @@ export const grpcRows = ['10.4.8', nest10['@nestjs/core'], '11.0.20', nest11['@n
   },
 }));
 
-export const transportsRows = [nest10, nest11].map(({ '@nestjs/core': version }) => ({
+/** `ws`: the version of @nestjs/platform-ws, which has fewer releases. */
+export const transportsRows = [
+  { version: nest10['@nestjs/core'], ws: '10.4.22' },
+  { version: nest11['@nestjs/core'], ws: '11.2.6' },
+].map(({ version, ws }) => ({
   name: `transports-nest${version.split('.')[0]}`,
   what: `An app that takes no lock, on each transport of Nest ${version}`,
   reduced: IS_FULL_RUN,
   packages: {
     ...Object.fromEntries(
-      ['common', 'core', 'microservices', 'websockets', 'platform-express', 'platform-socket.io', 'platform-ws'].map(
-        (name) => [`@nestjs/${name}`, version],
-      ),
+      ['common', 'core', 'microservices', 'websockets', 'platform-express', 'platform-socket.io'].map((name) => [
+        `@nestjs/${name}`,
+        version,
+      ]),
     ),
+    '@nestjs/platform-ws': ws,
     'socket.io-client': '4.8.4',
     ws: '8.23.1',
     ...grpc,

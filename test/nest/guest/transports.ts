@@ -56,7 +56,7 @@ function closeLater<T extends INestApplicationContext>(app: T): T {
 const http: Start = async (module, { port }) => {
   await closeLater(await NestFactory.create(module, OPTIONS)).listen(port, '127.0.0.1');
   return async (handler) => {
-    const response = await fetch(`http://127.0.0.1:${port}/${handler}`);
+    const response = await fetch(`http://127.0.0.1:${port}/${handler}`, { headers: { connection: 'close' } });
     const text = await response.text();
     receive(response.status);
     receive(text.startsWith('{') ? JSON.parse(text) : text);
