@@ -28,7 +28,7 @@ function growthOf(few: Cost, many: Cost, tolerance: number): string | undefined 
   if (totalOf(many) <= tolerance * totalOf(few) + 2) return undefined;
   const grown = Object.entries(many.perCall)
     .map(([name, after]) => ({ name, before: few.perCall[name] ?? 0, after }))
-    .filter(({ before, after }) => after > tolerance * before)
+    .filter(({ before, after }) => after > tolerance * before + 0.1)
     .map(({ name, before, after }) => `${name} from ${before.toFixed(2)} to ${after.toFixed(2)}`);
   const [before, after] = [few, many].map((cost) => totalOf(cost).toFixed(2));
   return `${before} commands per call with ${FEW} waiters, but ${after} with ${MANY}: ${grown.join(', ')}`;
