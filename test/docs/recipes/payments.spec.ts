@@ -79,7 +79,7 @@ describeWithRedis('The idempotency reference', () => {
       [PAGE, '3:7:k1'],
       ['docs/idempotent.md', '7:k1'],
     ])('in %s that gives its provider one key, however a retry spells the header', async (page, key) => {
-      const charge = jest.fn(async (_amount: number, _key: string) => {
+      const charge = jest.fn<(amount: number, key: string) => Promise<never>>(async () => {
         throw new GatewayTimeoutException('The provider has charged, but its reply was lost');
       });
       const recipe = await importRecipe<{ PaymentsController: Type }>(page, 'class PaymentsController', {

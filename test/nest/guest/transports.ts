@@ -116,7 +116,10 @@ const redis: Start = async (module, { redisPort }) => {
   return callerOf(new ClientRedis(server.options), 'send');
 };
 
-async function callerOf(client: ClientProxy, method: 'send' | 'emit'): ReturnType<Start> {
+async function callerOf(
+  client: Pick<ClientProxy, 'connect' | 'close' | 'send' | 'emit'>,
+  method: 'send' | 'emit',
+): ReturnType<Start> {
   closers.push(() => client.close());
   await client.connect();
   return async (handler) => {
