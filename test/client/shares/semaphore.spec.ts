@@ -150,6 +150,16 @@ describe('A semaphore (timing and commands)', () => {
 
   const twoNodes = (permits: number) => semaphoresOf(fixture, permits);
 
+  /** Lets the replies to polls overtake the grants. */
+  function delayGrants(ms: number): void {
+    const server = fixture.servers[0]!;
+    const publish = server.publish.bind(server);
+    jest.spyOn(server, 'publish').mockImplementation((channel, message) => {
+      void fixture.sleep(ms).then(() => publish(channel, message));
+      return 1;
+    });
+  }
+
   test('grants a permit to a waiter with the release, in one message, and the waiter confirms it', async () => {
     const [mine, theirs] = twoNodes(1);
     await haveListened(async () => mine.inspect(), mine, theirs);
@@ -246,13 +256,7 @@ describe('A semaphore (timing and commands)', () => {
     await haveListened(async () => mine.inspect(), mine, theirs, { take: 15 });
     // Calls that succeed at once let the process queue more members.
     for (let n = 0; n < 15; n++) await mine.run(() => undefined);
-    // The reply to a poll then overtakes the grants that it has caused.
-    const server = fixture.servers[0]!;
-    const publish = server.publish.bind(server);
-    jest.spyOn(server, 'publish').mockImplementation((channel, message) => {
-      void fixture.sleep(2).then(() => publish(channel, message));
-      return 1;
-    });
+    delayGrants(2);
     const began = fixture.now;
     const cooldowns = [1_000, 1_250, 1_500];
     for (const minHold of cooldowns) await theirs.run(() => undefined, { take: 5, minHold });
@@ -261,6 +265,19 @@ describe('A semaphore (timing and commands)', () => {
       .flatMap((ms) => Array<number>(5).fill(ms))
       .map(async (ms) => mine.acquire({ fair, wait: '1m' }).then(() => fixture.now - began - ms));
     expectBetween(Math.max(...(await Promise.all(calls))), 0, 30);
+  });
+
+  test("doesn't chase the grants of a busy semaphore with polls", async () => {
+    const [mine, theirs] = twoNodes(20);
+    await haveListened(async () => mine.inspect(), mine, theirs, { take: 20 });
+    await theirs.acquire({ take: 20, ttl: '1s', renew: false });
+    delayGrants(10);
+    const work = (n: number) => async () => fixture.sleep(1 + (n % 10));
+    const calls = Array.from({ length: 300 }, async (_, n) => mine.run(work(n), { fair: true, wait: '1m' }));
+    await waitFor(async () => (await theirs.inspect()).queued === 300);
+    const log = await fixture.commandLog();
+    await Promise.all(calls);
+    expectBetween(await log.count('acquire'), 1, 30);
   });
 
   test("doesn't make all waiters of a process poll each time that a cooldown ends", async () => {

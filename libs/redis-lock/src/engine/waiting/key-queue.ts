@@ -17,6 +17,9 @@ import { demandOf, NO_DEMAND, type Demand } from './member.js';
 import { PollTimer, type PollTimerOwner } from './poll-timer.js';
 import type { LockRequest } from './request.js';
 
+/** How soon a poll that has found a granted share is followed by the next one, in ms. */
+const POLL_AFTER_GRANT_MS = 100;
+
 // This file is long, because the many ways in which a caller can enter and leave are easier to compare in one place.
 
 /**
@@ -279,16 +282,20 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   }
 
   /**
-   * A cooldown or a lease has ended, or Redis has lost the queue. The next contenders poll until one finds no room: its
-   * reply tells whether places were lost, and when to poll again. Two of each list poll, so that their number doubles
-   * with each round trip.
+   * A lock also becomes free whenever a cooldown ends. The next contenders' replies tell whether places were lost. Two
+   * of each list poll, so that their number doubles with each round trip for as long as they find room.
    */
-  onFoundRoom(contender: Contender): void {
+  onFoundFree(contender: Contender): void {
     const isNext = (other: Contender): boolean => other !== contender && other.canPoll;
     for (let count = 0; count < 2; count++) {
       this.contenders.find(isNext)?.sendAttempt();
       this.dedicated.find(isNext)?.sendAttempt();
     }
+  }
+
+  /** Polling the next contenders at once would only chase their grants, which a busy semaphore always has under way. */
+  onFoundGrantedShare(): void {
+    if (this.oldest) this.pollTimer?.onQueued(POLL_AFTER_GRANT_MS);
   }
 
   /** Makes all contenders poll, one after another, except for one that has just received a reply. */
