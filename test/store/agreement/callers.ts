@@ -88,7 +88,7 @@ export class Callers {
   private attempt(step: Step, by: 'new' | 'known') {
     const { holders, waiters } = this.stores.lock;
     const known = by === 'known' ? this.choose([...holders, ...waiters], step) : undefined;
-    // A lock is joined only after its owner has the reply, so no owner of a joined lock repeats its attempt.
+    // The owner of a joined lock has its reply, so only a network can repeat its attempt, and the memory store has none.
     const mayRepeat = known && (this.kind !== 'joined' || isAmong(waiters, known));
     const { member, share, arrival } = mayRepeat ? known : this.newMember(step);
     return { member, share, leaseMs: step.ms, queue: { arrival, unseen: step.isUnseen || undefined } };

@@ -70,6 +70,13 @@ describeWithRedis('A plain lock in Redis', () => {
       return token;
     }
 
+    test("takes its owner's delayed attempt for a repeated one, and doesn't queue the owner", async () => {
+      const token = await fixture.acquire();
+      await join('joiner#1', token);
+      expect(await fixture.acquireOrQueue('m#1')).toMatchObject({ status: 'acquired', token });
+      expect(await queueOf(fixture, 'k')).toEqual([]);
+    });
+
     test('is not released with another token', async () => {
       const token = await fixture.acquire();
       await join('joiner#1', token);

@@ -34,7 +34,7 @@ if now > tonumber(ARGV[3]) then return {'late', text(now)} end
 local member, lease = ARGV[1], ARGV[2]
 if redis.call('EXISTS', KEYS[lock], KEYS[queue]) == 0 then return own(member, lease) end
 ${CURRENT}${HAS_QUEUE}${ENQUEUE}${GRANT}${HELD_REPLY}
-local field, left, unconfirmed = current()
+local field, left, unconfirmed = current(member)
 local owner, ownToken = split(field)
 if field and (left < 0 or not (owner or field == '${COOLDOWN_FIELD}')) then error('${FOREIGN} KEYS[lock]') end
 if owner == member then return {'acquired', ownToken, left, unconfirmed and 1 or nil} end

@@ -47,12 +47,12 @@ end
 `;
 
 /**
- * `current()`: returns the holder's field, its remaining time in ms, and whether it's an unconfirmed grant. If the hash
- * isn't a lock, it returns the foreign field. It also removes a grant that wasn't confirmed in time: that client is
- * dead or stopped, so all its members leave the queue too.
+ * `current([member])`: returns the holder's field, its remaining time in ms, and whether it's an unconfirmed grant. Of a
+ * joined lock's holders, it prefers `member`. If the hash isn't a lock, it returns the foreign field. It also removes a
+ * grant that wasn't confirmed in time: that client is dead or stopped, so all its members leave the queue too.
  */
 export const CURRENT = lua`${CLOCK}${SPLIT}${DROP_CLIENTS}
-local function current()
+local function current(member)
   local held, voidAt
   local fields = redis.call('HKEYS', KEYS[lock])
   for _, field in ipairs(fields) do
@@ -61,7 +61,7 @@ local function current()
       if not voidAt then return field, -1 end
     elseif field ~= '${HOLDS_FIELD}' then
       if not split(field) and field ~= '${COOLDOWN_FIELD}' then return field, redis.call('PTTL', KEYS[lock]), false end
-      held = field
+      if not member or split(held) ~= member then held = field end
     end
   end
   if not held then return fields[1], -1 end
