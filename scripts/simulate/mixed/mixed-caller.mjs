@@ -183,7 +183,8 @@ export class MixedCaller extends Caller {
       /** @type {Record<string, boolean>} */
       const expected = {
         LOCK_LOST: lock.lost !== undefined,
-        LOCK_UNAVAILABLE: rules.isHindered(node, since),
+        // A client that closes doesn't wait for the reply to a change of a lock that it has given up.
+        LOCK_UNAVAILABLE: rules.isHindered(node, since) || lock.lost?.reason === 'shutdown',
         LOCK_ARGUMENT: mayBeRefused,
       };
       if (!library.isLockError(error) || !expected[error.code])

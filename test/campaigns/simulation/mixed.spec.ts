@@ -339,6 +339,13 @@ const BEYOND_LIMITS: [
     1_638,
     'single',
   ],
+  [
+    'blames the connection for the extension of a lock that was lost without a shutdown',
+    'else lease.onRenewed(sentAt, leaseMs, reply);',
+    "else lease.onRenewed(sentAt, leaseMs, reply); if (hold.isLost && hold.checkLoss().reason !== 'shutdown') await this.deps.withCommandTimeout(key.text, new Promise(() => {}));",
+    /: error: .* gets LockUnavailableError/,
+    1,
+  ],
 ];
 
 describe('A simulation with mixed calls', () => {
@@ -346,6 +353,7 @@ describe('A simulation with mixed calls', () => {
     ['the members hash of a deleted lock', 1_638],
     ["a closed client's release that waits for the store", 6_311],
     ['the lapsed grant of a client that has closed during a fault', 20_903_582],
+    ['an extension that is in flight when its client closes', 32_006_276],
   ] as const) {
     test(`excuses ${what}`, async () => {
       const { figures } = await simulateSeeds(seed, 1, ...MIXED);
