@@ -17,9 +17,6 @@ import { demandOf, NO_DEMAND, type Demand } from './member.js';
 import { PollTimer, type PollTimerOwner } from './poll-timer.js';
 import type { LockRequest } from './request.js';
 
-/** How soon a poll that has found a granted share is followed by the next one, in ms. */
-const POLL_AFTER_GRANT_MS = 100;
-
 // This file is long, because the many ways in which a caller can enter and leave are easier to compare in one place.
 
 /**
@@ -37,8 +34,8 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   private undecided: LinkedList<LockRequest> | undefined;
   private pollTimer: PollTimer | undefined;
   settleRelease: Successors['settleRelease'];
-  /** Whether all contenders are polling, one after another, because they may have lost their places. */
-  private isPollingAll = false;
+  /** Set while contenders poll, one after another. `mustFinish`: whether all that are `left` must, whatever the replies. */
+  private pollRound: { readonly left: Set<Contender>; readonly mustFinish: boolean } | undefined;
 
   /** @param onIdle called when no caller holds or wants the lock any more. */
   constructor(
@@ -266,10 +263,10 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     return this.deps.inbox.isUsable;
   }
 
-  /** The oldest of each list is enough: if any contender has lost its place, so has that one. */
+  /** The oldest that waits in each list is enough: if any contender has lost its place, so has that one. */
   poll(): void {
-    this.contenders.first?.sendAttempt();
-    this.dedicated.first?.sendAttempt();
+    this.contenders.find(({ isWaiting }) => isWaiting)?.sendAttempt();
+    this.dedicated.find(({ isWaiting }) => isWaiting)?.sendAttempt();
   }
 
   *waitingRequests(): Iterable<LockRequest> {
@@ -277,33 +274,26 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     for (const { request } of this.dedicated) yield request;
   }
 
-  onRejoined(contender: Contender): void {
-    if (this.dedicated.size > 0 || this.contenders.size > 1) this.pollAll(contender);
+  onRejoined(contender: Contender, isCertain: boolean): void {
+    if (this.dedicated.size > 0 || this.contenders.size > 1) this.pollAll(contender, isCertain);
   }
 
-  /**
-   * A lock also becomes free whenever a cooldown ends. The next contenders' replies tell whether places were lost. Two
-   * of each list poll, so that their number doubles with each round trip for as long as they find room.
-   */
-  onFoundFree(contender: Contender): void {
-    const isNext = (other: Contender): boolean => other !== contender && other.canPoll;
-    for (let count = 0; count < 2; count++) {
-      this.contenders.find(isNext)?.sendAttempt();
-      this.dedicated.find(isNext)?.sendAttempt();
-    }
-  }
-
-  /** Polling the next contenders at once would only chase their grants, which a busy semaphore always has under way. */
-  onFoundGrantedShare(): void {
-    if (this.oldest) this.pollTimer?.onQueued(POLL_AFTER_GRANT_MS);
+  /** A poll also finds the lock free whenever a cooldown ends. No place was lost then, so the later ones needn't poll. */
+  onPlaceKept(contender: Contender): void {
+    const round = this.pollRound;
+    if (!round || round.mustFinish) return;
+    const list = this.contenders.find((other) => other === contender) ? this.contenders : this.dedicated;
+    for (const other of list) round.left.delete(other);
   }
 
   /** Makes all contenders poll, one after another, except for one that has just received a reply. */
-  pollAll(except?: Contender): void {
-    if (this.isPollingAll) return;
-    this.isPollingAll = true;
-    const others = [...this.contenders, ...this.dedicated].filter((other) => other !== except);
-    this.deps.inbox.pollStaggered(others, () => (this.isPollingAll = false));
+  pollAll(except?: Contender, mustFinish = true): void {
+    const running = this.pollRound;
+    if (running && (running.mustFinish || !mustFinish)) return;
+    const left = running?.left ?? new Set<Contender>();
+    for (const other of [...this.contenders, ...this.dedicated]) if (other !== except) left.add(other);
+    this.pollRound = { left, mustFinish };
+    if (!running) this.deps.inbox.pollStaggered(left, () => (this.pollRound = undefined));
   }
 
   private get oldest(): Contender | undefined {
