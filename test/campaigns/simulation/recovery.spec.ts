@@ -229,10 +229,15 @@ describe('The rules for the time after a fault', () => {
     expect(figures['broken rules']?.details).toEqual([]);
   }, 60_000);
 
-  test("hold if an owner's delayed attempt runs after its lock was joined", async () => {
-    const { figures } = await simulateSeeds(31_001_367, 1, '--topology', 'single', '--json');
-    expect(figures['broken rules']?.details).toEqual([]);
-  }, 60_000);
+  for (const [what, seed] of [
+    ["an owner's delayed attempt runs after its lock was joined", 31_001_367],
+    ['a poll overtakes the notice of a forced release', 34_002_209],
+  ] as const) {
+    test(`hold if ${what}`, async () => {
+      const { figures } = await simulateSeeds(seed, 1, '--topology', 'single', '--json');
+      expect(figures['broken rules']?.details).toEqual([]);
+    }, 60_000);
+  }
 
   for (const [excuse, fault, patch, scene, seed, violation = 'free key'] of MUTANTS) {
     testMutant(`excuse ${excuse}, but not a library that ${fault}`, patch, async (copy) => {
