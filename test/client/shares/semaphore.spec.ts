@@ -267,6 +267,24 @@ describe('A semaphore (timing and commands)', () => {
     expectBetween(Math.max(...(await Promise.all(calls))), 0, 30);
   });
 
+  test('polls when a cooldown ends, although its oldest waiter is still confirming a grant', async () => {
+    const [client, other] = [fixture.client(), fixture.client()];
+    const mine = client.semaphore('pool', { permits: 4 });
+    const theirs = other.semaphore('pool', { permits: 4 });
+    await haveListened(async () => mine.inspect(), mine, theirs, { take: 4 });
+    const { store } = internalsOf(client).deps;
+    const renew = store.renew.bind(store);
+    jest
+      .spyOn(store, 'renew')
+      .mockImplementation((commands) => renew(commands).map(async (reply) => fixture.sleep(300).then(() => reply)));
+    const began = fixture.now;
+    await theirs.run(() => undefined, { take: 3, minHold: 1_000 });
+    await theirs.run(() => undefined, { minHold: 1_100 });
+    await other.close();
+    await Promise.all(Array.from({ length: 4 }, async () => mine.acquire({ fair: true, wait: '1m' })));
+    expectBetween(fixture.now - began, 1_100, 1_350);
+  });
+
   test("doesn't chase the grants of a busy semaphore with polls", async () => {
     const [mine, theirs] = twoNodes(20);
     await haveListened(async () => mine.inspect(), mine, theirs, { take: 20 });
