@@ -141,7 +141,7 @@ const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: Reg
   ],
   [
     'cuts a cooldown short on Redlock',
-    edit('setExpiry(rest) return answer(2)', 'setExpiry(1) return answer(2)'),
+    edit('setExpiry(rest) return answer(2)', 'setExpiry(math.max(1, rest - 5)) return answer(2)'),
     { topology: 'redlock', servers: 3, clients: 4, operations: ['minHold', 'once'] },
     /^minHold: /,
   ],

@@ -229,6 +229,11 @@ describe('The rules for the time after a fault', () => {
     expect(figures['broken rules']?.details).toEqual([]);
   }, 60_000);
 
+  test('count a cooldown from the attempt that was sent for an earlier caller', async () => {
+    const { figures } = await simulateSeeds(39_000_060, 1, '--topology', 'redlock', '--json');
+    expect(figures['broken rules']?.details).toEqual([]);
+  }, 60_000);
+
   for (const [what, seed] of [
     ["an owner's delayed attempt runs after its lock was joined", 31_001_367],
     ['a poll overtakes the notice of a forced release', 34_002_209],
