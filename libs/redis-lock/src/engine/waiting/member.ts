@@ -34,7 +34,7 @@ export class Member {
   isQueued = false;
   /** How many attempts have been sent and have no reply yet. */
   attemptsInFlight = 0;
-  /** Whether the store may have more than its replies have told, as after a failed attempt that it may have run anyway. */
+  /** Whether an attempt failed that the store may have run anyway. */
   isUncertain = false;
 
   constructor(readonly name: string) {}
