@@ -132,7 +132,8 @@ export class CommandLog {
   /** How often each script or other command was sent so far. The calls in a batch count singly. */
   async tally(): Promise<Record<string, number>> {
     const counts: Record<string, number> = {};
-    for (const { command } of (await this.all()).flatMap(unbatched)) {
+    const sent = (await this.all()).flatMap(unbatched).flatMap((each) => callsIn(redlockBatchScript, each));
+    for (const { command } of sent) {
       const [name = '', sha = ''] = command;
       const label = names.get(sha) ?? name.toLowerCase();
       counts[label] = (counts[label] ?? 0) + 1;
@@ -156,11 +157,12 @@ export class CommandLog {
   }
 }
 
-/** The calls in a batch, as if each had been sent alone. */
-function unbatched(sent: Command): Command[] {
+const unbatched = (sent: Command): Command[] => callsIn(batchScript, sent);
+
+/** The calls in a batch, as if each had been sent alone. Any other command stays as it is. */
+function callsIn(batch: typeof batchScript, sent: Command): Command[] {
   const [name = '', sha, count, ...args] = sent.command;
-  const batch = [batchScript, redlockBatchScript].find((each) => each.sha === sha);
-  if (!batch) return [sent];
+  if (sha !== batch.sha) return [sent];
   const keys = args.splice(0, Number(count));
   const fence = keys.pop() ?? '';
   const calls: Command[] = [];
