@@ -278,7 +278,7 @@ const BEYOND_LIMITS: [
     'const expiresAt = leaseNow() + GRANT_CONFIRM_MS;',
     'const expiresAt = leaseNow() + 2 * GRANT_CONFIRM_MS;',
     /nobody holds/,
-    1010,
+    1354,
   ],
   [
     'leaves too long a lease behind when it closes during a fault',
