@@ -9,7 +9,7 @@ import { FAULTS, workloadsOn, type Workload } from './workloads.js';
 const [FEW, MANY] = [10, 100];
 
 /** In how many of the 32 settings each load runs. In a full run, that takes under five minutes. */
-const SETTINGS_PER_LOAD = IS_FULL_RUN ? 12 : 1;
+const SETTINGS_PER_LOAD = IS_FULL_RUN ? 16 : 1;
 
 const totalOf = ({ perCall }: Cost): number => Object.values(perCall).reduce((sum, count) => sum + count, 0);
 
