@@ -19,4 +19,5 @@ export const RELEASES: readonly string[] = [
   '1c3dc1b3f7ac646a9396e4a94797b785e1bb92e6',
   '1998f1e0c2641ecda605e187706d64ae40b21603',
   'b5bb8195b08ae20cb7bfaba5e2ffdd36059444d7',
+  '83c08d44349e1ee42a6b04ed57fefd18a410f5fe',
 ];
