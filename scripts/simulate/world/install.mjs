@@ -30,6 +30,7 @@ export function install(time, scheduler, random) {
     clearInterval: clear,
     setImmediate: (/** @type {() => void} */ callback) =>
       scheduler.schedule(scheduler.machine, PHASE.immediate, scheduler.now, callback),
+    endOfTurn: async () => new Promise((resolve) => time.setImmediate(() => resolve(undefined))),
     /** @param {number} ms @param {unknown} value @param {{ signal?: AbortSignal }} [options] */
     pause: (ms, value, { signal } = {}) =>
       new Promise((resolve, reject) => {

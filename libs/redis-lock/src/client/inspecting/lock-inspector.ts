@@ -94,7 +94,11 @@ export abstract class LockInspector extends LockRunner {
   async health(options: HealthOptions = {}): Promise<LockHealth> {
     const { timeoutMs } = resolveHealthOptions(options, this.deps.settings.commandTimeoutMs);
     warnIfMeantAsSeconds(this.warnings, options, 'health');
-    if (!this.engine.isShuttingDown) return this.engine.health.check(timeoutMs);
-    return { status: 'down', roundTripMs: undefined, problems: [SHUTDOWN] };
+    const health: LockHealth = this.engine.isShuttingDown
+      ? { status: 'down', roundTripMs: undefined, problems: [SHUTDOWN] }
+      : await this.engine.health.check(timeoutMs);
+    // Without a connection, the check needs no I/O.
+    if (health.status === 'down') await this.engine.pacer.pace();
+    return health;
   }
 }

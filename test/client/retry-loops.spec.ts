@@ -1,0 +1,110 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { scheduler } from 'node:timers/promises';
+import { describe, expect, test } from '@jest/globals';
+import { Locked, type LockService } from 'nestjs-redis-lock';
+import type { LockClient } from 'nestjs-redis-lock/core';
+import { attachLocks } from 'nestjs-redis-lock/testing';
+import { MemoryFixture } from '../support/memory-fixture.js';
+import { rejection } from '../support/outcomes.js';
+
+const KEY = 'scheduler:report';
+const nothing = (): void => undefined;
+
+/** More refusals than one turn of the event loop answers at once. */
+const TOO_MANY = 2_100;
+
+class Reports {
+  @Locked(KEY, { wait: 0, onBusy: 'skip' })
+  async skipIfBusy(): Promise<void> {}
+}
+
+/** Each returns what a loop calls. */
+const CALLS: Record<string, (client: LockClient) => () => Promise<unknown>> = {
+  run: (client) => async () => client.run(KEY, nothing, { wait: 0 }),
+  'run with maxWaiters': (client) => async () => client.run(KEY, nothing, { maxWaiters: 0 }),
+  tryRun: (client) => async () => client.tryRun(KEY, nothing),
+  tryAcquire: (client) => async () => client.tryAcquire(KEY),
+  'a list of keys': (client) => async () => client.tryRun([KEY, 'other'], nothing),
+  'a list with maxWaiters': (client) => async () => client.run([KEY, 'other'], nothing, { maxWaiters: 0 }),
+  coalesce: (client) => async () => client.run(KEY, nothing, { wait: 0, coalesce: 'running' }),
+  idempotent: (client) => async () => client.idempotent(KEY, nothing, { wait: 0 }),
+  'a guarded task': (client) => client.guard('report', nothing, { minHold: 0 }),
+  '@Locked with onBusy': (client) => {
+    const reports = attachLocks(new Reports(), client as LockService);
+    return async () => reports.skipIfBusy();
+  },
+};
+
+/** Returns a function that tells whether the event loop has turned since. */
+function watchTurn(): () => boolean {
+  let hasTurned = false;
+  void scheduler.yield().then(() => (hasTurned = true));
+  return () => hasTurned;
+}
+
+/** Calls without a pause until the event loop has turned, or gives up. Returns whether it has turned. */
+async function letsLoopTurn(call: () => Promise<unknown>, tries = TOO_MANY): Promise<boolean> {
+  const hasTurned = watchTurn();
+  for (let left = tries; left > 0 && !hasTurned(); left--) await call().catch(nothing);
+  return hasTurned();
+}
+
+// The fixture's timers are fake, and stand still.
+describe('A caller that retries without a pause', () => {
+  const fixture = MemoryFixture.use();
+
+  describe.each(['holds the key', 'is closed'])('lets the event loop turn if its client %s', (state) => {
+    test.each(Object.entries(CALLS))('%s', async (_, callOn) => {
+      const { client } = fixture.client({ store: fixture.store });
+      const call = callOn(client);
+      await (state === 'is closed' ? client.close() : client.acquire(KEY));
+      expect(await letsLoopTurn(call)).toBe(true);
+    });
+  });
+
+  test('lets the event loop turn while it polls a health that is down', async () => {
+    const { client } = fixture.client();
+    await client.close();
+    expect(await letsLoopTurn(async () => client.health())).toBe(true);
+  });
+
+  test('makes about 100 tries per turn from then on, until a turn has no refusal', async () => {
+    const { client } = fixture.client();
+    await client.acquire(KEY);
+    const call = async (): Promise<unknown> => client.tryRun(KEY, nothing);
+    await letsLoopTurn(call);
+    for (let turn = 0; turn < 3; turn++) expect(await letsLoopTurn(call, 101)).toBe(true);
+    await scheduler.yield();
+    expect(await letsLoopTurn(call, 1_000)).toBe(false);
+  });
+
+  test('delays no call that succeeds, whose work fails, or that has waited', async () => {
+    const { client } = fixture.client({ store: fixture.store });
+    await fixture.heldElsewhere('theirs');
+    const held = await Promise.all(['a', 'b', KEY].map(async (key) => client.acquire(key)));
+    await letsLoopTurn(async () => client.tryRun(KEY, nothing));
+    const hasTurned = watchTurn();
+    const list = client.run(['a', 'b'], nothing);
+    const waiter = rejection(client.acquire('theirs'));
+    await client.run('free', nothing);
+    await expect(client.idempotent('pay', async () => Promise.reject(new Error('declined')))).rejects.toThrow(
+      'declined',
+    );
+    await Promise.all(held.map(async (lock) => lock.release()));
+    await list;
+    await client.drain();
+    expect(await waiter).toMatchObject({ code: 'LOCK_SHUTDOWN' });
+    expect(hasTurned()).toBe(false);
+  });
+
+  test('keeps its context and its order', async () => {
+    const { client } = fixture.client();
+    await client.acquire(KEY);
+    const context = new AsyncLocalStorage<number>();
+    const ended: unknown[] = [];
+    const call = async (): Promise<unknown> => client.tryAcquire(KEY).then(() => ended.push(context.getStore()));
+    const numbers = Array.from({ length: TOO_MANY }, (_, at) => at);
+    await Promise.all(numbers.map(async (at) => context.run(at, call)));
+    expect(ended).toEqual(numbers);
+  });
+});
