@@ -37,8 +37,7 @@ export class MissedCommands {
    */
   sendInOrder(server: RedisConnection, run: () => Promise<unknown>): void {
     const again = (): void => this.sendInOrder(server, run);
-    // A failure is judged by `isReady`: READONLY ends the socket too, and resending that command would loop.
-    if (server.isWritable) run().catch(() => server.isReady || again());
+    if (server.isWritable) run().catch((error: LockUnavailableError) => isConnectionLost(server, error) && again());
     else this.defer(server, MAX_IN_ORDER, again);
   }
 
@@ -54,4 +53,12 @@ export class MissedCommands {
     if (missed.length < limit) missed.push(send);
     this.byServer.set(server, missed);
   }
+}
+
+/**
+ * A reset ends the socket a moment before `isReady` turns false. So does READONLY, but that says that the command hasn't
+ * run, and resending it would loop.
+ */
+function isConnectionLost(server: RedisConnection, { mayHaveRun }: LockUnavailableError): boolean {
+  return !server.isReady || (!server.isWritable && mayHaveRun);
 }
