@@ -48,6 +48,19 @@ describe('Fair callers that wait for a cooldown', () => {
   });
 });
 
+describe.each([false, true])('Callers that wait for a short cooldown, fair: %s', (fair) => {
+  const fixture = VirtualFixture.use();
+
+  test.each([1, 4])('lose little time at each turn, with %d nodes', async (nodes) => {
+    const clients = Array.from({ length: nodes }, () => fixture.client());
+    const options = { fair, minHold: 10, wait: '1m' } as const;
+    const starts = await Promise.all(
+      Array.from({ length: 101 }, async (_, at) => clients[at % nodes]!.run('a', () => fixture.now, options)),
+    );
+    expectBetween((Math.max(...starts) - Math.min(...starts)) / 100, 10, 12.5);
+  });
+});
+
 describe('A holder that keeps its key', () => {
   const fixture = VirtualFixture.use();
 
