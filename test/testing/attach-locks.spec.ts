@@ -1,6 +1,13 @@
 import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
-import { createLockClient, currentLock, Locked, LockArgumentError, LockBusyError } from 'nestjs-redis-lock';
+import {
+  createLockClient,
+  currentLock,
+  Locked,
+  LockArgumentError,
+  LockBusyError,
+  RedisLockModule,
+} from 'nestjs-redis-lock';
 import { attachLocks } from 'nestjs-redis-lock/testing';
 import { rejection, thrownBy } from '../support/outcomes.js';
 import { describeWithRedis } from '../support/redis.js';
@@ -50,6 +57,36 @@ describeWithRedis('An instance that Nest did not build', () => {
       const error = await rejection(Promise.resolve().then(async () => app.get<Orders>(token).buy(7)));
       expect((error as Error).message).toMatch(/^Orders\.buy is locked/);
     }
+  });
+
+  test('has the same error as a call in a constructor, whose remedy works', async () => {
+    @Injectable()
+    class InConstructor {
+      constructor() {
+        void this.warmUp();
+      }
+
+      @Locked('cache')
+      async warmUp(): Promise<void> {}
+    }
+    @Injectable()
+    class InHook {
+      key = '';
+
+      async onModuleInit(): Promise<void> {
+        await this.warmUp();
+      }
+
+      @Locked('cache')
+      async warmUp(): Promise<void> {
+        this.key = currentLock().key;
+      }
+    }
+    // A module that fails to compile can't be closed, so it gets no connection.
+    await expect(
+      fixture.compile({ imports: [RedisLockModule.forRoot({ store: 'memory' })], providers: [InConstructor] }),
+    ).rejects.toThrow(/^InConstructor\.warmUp is locked.*its constructor is still running.*onModuleInit/);
+    expect((await fixture.module({ providers: [InHook] })).get(InHook).key).toBe('cache');
   });
 
   test('is also reported as the cause if a method is called without its `this`', async () => {
