@@ -108,6 +108,14 @@ describeWithRedis('holdLocksUntilCommit with the Drizzle adapter of @nestjs-cls/
       expect(await billing.pay('later')).toBe('first');
     });
 
+    test('the rollback of a savepoint in a new transaction drops an idempotent result', async () => {
+      const { billing, run } = await node();
+      await run(Propagation.Required)(async () =>
+        run(Propagation.RequiresNew)(async () => rolledBack(run(Propagation.Nested), async () => billing.pay('first'))),
+      );
+      expect([await billing.pay('later'), await database.payments()]).toEqual(['later', ['later']]);
+    });
+
     test('warns if a result is dropped although a new transaction inside the work has committed', async () => {
       const { locks, run } = await node();
       await rolledBack(run(Propagation.Required), async () =>
