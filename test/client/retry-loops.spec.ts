@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { scheduler } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import { Locked, type LockService } from 'nestjs-redis-lock';
-import type { LockClient } from 'nestjs-redis-lock/core';
+import { holdLocks, type LockClient } from 'nestjs-redis-lock/core';
 import { attachLocks } from 'nestjs-redis-lock/testing';
 import { MemoryFixture } from '../support/memory-fixture.js';
 import { rejection } from '../support/outcomes.js';
@@ -29,6 +29,7 @@ const CALLS: Record<string, (client: LockClient) => () => Promise<unknown>> = {
   coalesce: (client) => async () => client.run(KEY, nothing, { wait: 0, coalesce: 'running' }),
   idempotent: (client) => async () => client.idempotent(KEY, nothing, { wait: 0 }),
   'a guarded task': (client) => client.guard('report', nothing, { minHold: 0 }),
+  removeTask: (client) => async () => client.removeTask('report'),
   '@Locked with onBusy': (client) => {
     const reports = attachLocks(new Reports(), client as LockService);
     return async () => reports.skipIfBusy();
@@ -95,6 +96,46 @@ describe('A caller that retries without a pause', () => {
     await client.drain();
     expect(await waiter).toMatchObject({ code: 'LOCK_SHUTDOWN' });
     expect(hasTurned()).toBe(false);
+  });
+
+  test('stays refused, although its transaction gets the key before the refusal arrives', async () => {
+    const { client } = fixture.client();
+    let runs = 0;
+    const call = async (): Promise<unknown> => client.tryRun(KEY, () => runs++);
+    await holdLocks(async () => Promise.all(Array.from({ length: TOO_MANY }, call)));
+    expect(runs).toBe(1);
+  });
+
+  test('counts once for a list of keys', async () => {
+    const { client } = fixture.client();
+    const keys = Array.from({ length: 100 }, (_, at) => `stock:${at}`);
+    await client.acquire(keys);
+    expect(await letsLoopTurn(async () => client.tryRun(keys, nothing), 30)).toBe(false);
+  });
+
+  describe('while its refusal is delayed,', () => {
+    /** Starts a call over the limit, and returns once its refusal is being delayed. */
+    async function delayed(client: LockClient, call: () => Promise<unknown>): Promise<void> {
+      for (let count = 0; count < TOO_MANY; count++) void client.tryAcquire(KEY);
+      void call().catch(nothing);
+      for (let step = 0; step < 200; step++) await Promise.resolve();
+    }
+
+    test('holds no key of its list', async () => {
+      const { client } = fixture.client();
+      await client.acquire(KEY);
+      await delayed(client, async () => client.tryRun([KEY, 'free'], nothing));
+      expect(await client.tryRun('free', nothing)).toMatchObject({ ran: true });
+    });
+
+    test('shares it with no later coalesced call', async () => {
+      const { client } = fixture.client();
+      const lock = await client.acquire(KEY);
+      const call = async (): Promise<unknown> => client.tryRun(KEY, nothing, { coalesce: 'running' });
+      await delayed(client, call);
+      await lock.release();
+      expect(await call()).toMatchObject({ ran: true });
+    });
   });
 
   test('keeps its context and its order', async () => {

@@ -15,10 +15,24 @@ const REDUCED_LIMIT = 100;
  */
 export class RefusalPacer {
   private count = 0;
+  /** The refusals that needed no I/O, and went to a larger operation. */
+  private readonly unpaced = new WeakSet<Error>();
 
-  /** Like `Promise.reject`, for a refusal that needed no I/O. */
-  reject(error: Error): Promise<never> {
-    return this.pace()?.then(() => Promise.reject(error)) ?? Promise.reject(error);
+  /**
+   * Like `Promise.reject`, for a refusal that needed no I/O.
+   * @param isPartOfOperation whether it goes to a larger operation, such as a list of keys. That gets it at once, so that
+   * it can queue or clean up, and calls {@link rethrow} if it fails.
+   */
+  reject(error: Error, isPartOfOperation: boolean): Promise<never> {
+    if (!isPartOfOperation) return this.pace()?.then(() => Promise.reject(error)) ?? Promise.reject(error);
+    this.unpaced.add(error);
+    return Promise.reject(error);
+  }
+
+  /** Rejects with the error of a larger operation. Paces it only if it's a refusal that needed no I/O. */
+  async rethrow(error: unknown): Promise<never> {
+    if (this.unpaced.has(error as Error)) await this.pace();
+    throw error;
   }
 
   /** Counts a refusal that needed no I/O. Over the limit, returns the end of the turn, which its caller must wait for. */

@@ -71,6 +71,8 @@ export class Coalescer {
     this.request(run, caller, key, settings).catch(leave);
     try {
       return await caller.started;
+    } catch (error) {
+      return await this.engine.pacer.rethrow(error);
     } finally {
       unwatchSignal?.();
     }

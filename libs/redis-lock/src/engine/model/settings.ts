@@ -37,8 +37,6 @@ export interface LockSettings {
   readonly firstRequestedAt?: Moment;
   /** Whether a drain gives this request the time of one command, unless it has found the lock taken. */
   readonly outlastsDrain?: boolean;
-  /** Whether the caller queues if this attempt is refused. That refusal is never delayed, or others could overtake it. */
-  readonly queuesIfRefused?: boolean;
   /** How long a caller that doesn't queue resends a failed command, in ms from its first request; see `RetryPolicy`. */
   readonly retryMs?: number | undefined;
 }
