@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { scheduler } from 'node:timers/promises';
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { Locked, type LockService } from 'nestjs-redis-lock';
 import { holdLocks, type LockClient } from 'nestjs-redis-lock/core';
 import { attachLocks } from 'nestjs-redis-lock/testing';
@@ -29,6 +29,7 @@ const CALLS: Record<string, (client: LockClient) => () => Promise<unknown>> = {
   coalesce: (client) => async () => client.run(KEY, nothing, { wait: 0, coalesce: 'running' }),
   idempotent: (client) => async () => client.idempotent(KEY, nothing, { wait: 0 }),
   'a guarded task': (client) => client.guard('report', nothing, { minHold: 0 }),
+  'a guarded interval': (client) => client.guard('report', nothing, { every: '1m' }),
   removeTask: (client) => async () => client.removeTask('report'),
   '@Locked with onBusy': (client) => {
     const reports = attachLocks(new Reports(), client as LockService);
@@ -106,11 +107,22 @@ describe('A caller that retries without a pause', () => {
     expect(runs).toBe(1);
   });
 
-  test('counts once for a list of keys', async () => {
+  test('lets the event loop turn sooner if it asks for many keys', async () => {
     const { client } = fixture.client();
     const keys = Array.from({ length: 100 }, (_, at) => `stock:${at}`);
     await client.acquire(keys);
-    expect(await letsLoopTurn(async () => client.tryRun(keys, nothing), 30)).toBe(false);
+    expect(await letsLoopTurn(async () => client.tryRun(keys, nothing), 21)).toBe(true);
+  });
+
+  test("lets the event loop turn if each attempt for its list uses up the list's wait", async () => {
+    const { client } = fixture.client();
+    await client.acquire([KEY, 'other']);
+    const call = async (): Promise<unknown> => {
+      const trying = client.tryRun([KEY, 'other'], nothing, { wait: 1 });
+      jest.advanceTimersByTime(1);
+      return trying;
+    };
+    expect(await letsLoopTurn(call)).toBe(true);
   });
 
   describe('while its refusal is delayed,', () => {

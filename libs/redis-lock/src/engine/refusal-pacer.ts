@@ -23,8 +23,10 @@ export class RefusalPacer {
    * @param isPartOfOperation whether it goes to a larger operation, such as a list of keys. That gets it at once, so that
    * it can queue or clean up, and calls {@link rethrow} if it fails.
    */
-  reject(error: Error, isPartOfOperation: boolean): Promise<never> {
+  reject(error: Error, isPartOfOperation = false): Promise<never> {
     if (!isPartOfOperation) return this.pace()?.then(() => Promise.reject(error)) ?? Promise.reject(error);
+    // Each key of a list counts, or a loop would block for longer with every key.
+    this.countRefusal();
     this.unpaced.add(error);
     return Promise.reject(error);
   }
@@ -37,9 +39,13 @@ export class RefusalPacer {
 
   /** Counts a refusal that needed no I/O. Over the limit, returns the end of the turn, which its caller must wait for. */
   pace(): Promise<void> | undefined {
-    if (++this.count === WATCH_FROM) void this.watchTurns();
+    this.countRefusal();
     // A shared promise would give every caller the first one's context, in libraries that follow `triggerAsyncId`.
     return this.count > LIMIT ? time.endOfTurn() : undefined;
+  }
+
+  private countRefusal(): void {
+    if (++this.count === WATCH_FROM) void this.watchTurns();
   }
 
   /** Resets the count after each turn, until one has stayed within its limit. */
