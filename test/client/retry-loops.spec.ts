@@ -140,6 +140,18 @@ describe('A caller that retries without a pause', () => {
       expect(await client.tryRun('free', nothing)).toMatchObject({ ran: true });
     });
 
+    test('holds no key of a list whose wait has ended', async () => {
+      const { client } = fixture.client();
+      await client.acquire(KEY);
+      const lock = await client.acquire('first');
+      const list = rejection(client.run(['first', KEY], nothing, { wait: 100 }));
+      await jest.advanceTimersByTimeAsync(99);
+      client.events.once('acquired', () => jest.advanceTimersByTime(1));
+      await delayed(client, async () => lock.release());
+      expect(await client.isLocked('first')).toBe(false);
+      expect(await list).toMatchObject({ code: 'LOCK_TIMEOUT' });
+    });
+
     test('shares it with no later coalesced call', async () => {
       const { client } = fixture.client();
       const lock = await client.acquire(KEY);
