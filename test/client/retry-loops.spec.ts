@@ -146,7 +146,8 @@ describe('A caller that retries without a pause', () => {
       const lock = await client.acquire('first');
       const list = rejection(client.run(['first', KEY], nothing, { wait: 100 }));
       await jest.advanceTimersByTimeAsync(99);
-      client.events.once('acquired', () => jest.advanceTimersByTime(1));
+      // The wait ends, but its timer hasn't fired yet.
+      jest.setSystemTime(Date.now() + 10);
       await delayed(client, async () => lock.release());
       expect(await client.isLocked('first')).toBe(false);
       expect(await list).toMatchObject({ code: 'LOCK_TIMEOUT' });
