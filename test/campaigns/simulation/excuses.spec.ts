@@ -253,7 +253,7 @@ const MUTANTS: [wrong: string, patch: Patch, plan: Partial<Plan>, violation: Reg
       'endOf(hold) - leaseNow(), minHoldMs - sinceMs',
       'endOf(hold) - leaseNow(), minHoldMs && minHoldMs + 30 - sinceMs',
     ),
-    { ...mixedCalls(true, 0), seed: 23 },
+    { ...mixedCalls(true, 0), seed: 40 },
     /^error: .* gets LockBusyError/,
   ],
   [
