@@ -1,8 +1,13 @@
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 import { Global, Logger, Module } from '@nestjs/common';
-import { ConfigModule as EnvModule } from '@nestjs/config';
+import { ConfigModule as EnvModule, getDefaultParser } from '@nestjs/config';
 import { AppConfig, readConfig } from './app-config.js';
-import { parseEnvFile } from './env-file.js';
 import { withoutPassword } from './without-password.js';
+
+/** Reads UTF-8, unless a byte order mark says otherwise: Windows PowerShell writes UTF-16. */
+export function parseEnvFile(bytes: Buffer): Record<string, string> {
+  return getDefaultParser()(Buffer.from(legacyHookDecode(bytes)));
+}
 
 /** Names the servers before anything connects to them, because the variables may be left over from another project. */
 function readAndLogConfig(): AppConfig {
