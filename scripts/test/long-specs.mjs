@@ -38,7 +38,7 @@ const LONG = [
   'store/redis/topologies/cluster-(addresses|certificate)',
   'scripts/(check-install|demo|first-commands|given-servers|no-skips|prepare|servers|topologies|watch)',
   // The example app, except for its start and one route
-  'flash-sale/(bad-data|catalogue|foreign-database|instructions|labels|node|openapi|payments|plain-services|queued|queued-redis|rates|report|seckill|shutdown|stock|upgrade)',
+  'flash-sale/(bad-data|catalogue|foreign-database|instructions|labels|node|openapi|payments|plain-services|queued|queued-redis|rates|report|sale-times|seckill|shutdown|stock|upgrade)',
   // An app for each of many combinations, or with another library
   'nest/entry-points/(bullmq-recipe|grpc)',
   'nest/guest',

@@ -7,7 +7,7 @@ export class PaymentCallbackDto {
   @Matches(/^\w{1,64}$/)
   id!: string;
 
-  // A numbered order's id comes back as the number that the sale returned.
+  // The provider may have stored a numeric order id as a number.
   /** @example '1' */
   @Transform(({ value }: { value: unknown }) => (Number.isSafeInteger(value) ? String(value) : value))
   @Matches(/^[0-9a-f-]{1,64}$/)

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { inTimeZone } from '../../apps/flash-sale/src/database/migrations/time-zone.js';
+import { inTimeZone } from './time-zone.js';
 
 test.each([
   ['Asia/Kathmandu', '2025-01-01T12:00', '2025-01-01T06:15'],
