@@ -102,8 +102,9 @@ try {
     if (error) throw error;
     if (status !== 0) {
       process.stderr.write(
-        '\nThe public types differ from libs/redis-lock/api-report. If you meant to change them, and programs written\n' +
-          'against earlier releases still work, run `npm run api:update` and commit the reports.\n',
+        '\nThe public types differ from libs/redis-lock/api-report. If you meant to change them, run\n' +
+          "`npm run api:update` and commit the reports. Break a program that follows the last release's manual only where\n" +
+          'users gain, and add the upgrade step to CHANGELOG.md.\n',
       );
       process.exitCode = 1;
     }

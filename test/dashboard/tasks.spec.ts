@@ -5,9 +5,10 @@ import type { TaskRow } from '../../libs/redis-lock/src/dashboard/frames.js';
 import { startNodes } from '../../scripts/lib/topologies/index.mjs';
 import { NestFixture, PLATFORMS } from '../nest/support/nest-fixture.js';
 import type { TestServer } from '../nest/support/test-server.js';
+import { CommandLog } from '../support/command-log.js';
 import { dailyTask } from '../support/daily-task.js';
 import { rejection } from '../support/outcomes.js';
-import { describeWithRedis, describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedis, describeWithRedisServer, newRedis } from '../support/redis.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 import { ADMIN, AdminGuard, dashboard } from './support/dashboard-app.js';
 import { PageStream } from './support/page-stream.js';
@@ -191,5 +192,28 @@ describeWithRedis('Tasks in the dashboard', () => {
       expect(page.frames.flatMap(({ problems = [] }) => problems).filter((each) => /tasks/.test(each))).toEqual([]);
       expect((await worker.post('/locks', { action: 'pause', task: 'report' }, SAME_ORIGIN)).status).toBe(400);
     });
+  });
+});
+
+describeWithRedisServer('A task that has run in an app with the dashboard', () => {
+  const fixture = NestFixture.use();
+
+  test('has its runs only in its record, and is listed with two reads', async () => {
+    const { url } = await fixture.ownRedis();
+    const redis = newRedis(url);
+    fixture.closeLater(() => redis.disconnect());
+    const { locks } = await fixture.server({ lock: { connection: url }, imports: [dashboard()] });
+    await locks.guard('report', () => 'ran', { every: '1m' })();
+    await locks.close();
+    const record = `${fixture.redisKey('scheduler:report')}:answer`;
+    const settings = `${fixture.redisKey('scheduler-settings:report')}:answer`;
+    expect(await redis.keys('*:trace')).toEqual([]);
+
+    const log = await CommandLog.start(redis);
+    fixture.closeLater(() => log.stop());
+    const operator = fixture.client({ connection: url });
+    expect(await operator.listTasks()).toMatchObject([{ name: 'report', runs: [{ failed: false }] }]);
+    expect((await log.ofKey(`${fixture.redisKey('scheduler:report:runs')}:trace`)).length).toBe(0);
+    expect((await log.calls()).map(({ command }) => command[3])).toEqual([record, settings]);
   });
 });

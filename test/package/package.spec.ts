@@ -67,9 +67,16 @@ describe('The built package', () => {
       contract: requiredTesting.storeContract === importedTesting.storeContract,
       guard: required.isLockError(new imported.LockBusyError('k', 'held')),
       names: Object.keys(required).length === Object.keys(imported).length,
-      prefix: imported.DEFAULTS.prefix,
+      header: imported.FENCING_TOKEN_HEADER,
     }));`;
-    const oneOfEach = { service: true, error: true, contract: true, guard: true, names: true, prefix: 'lock' };
+    const oneOfEach = {
+      service: true,
+      error: true,
+      contract: true,
+      guard: true,
+      names: true,
+      header: 'x-fencing-token',
+    };
 
     test('require and import give one LockService, from CommonJS', async () => {
       const source = `(async () => {
@@ -134,8 +141,11 @@ describe('The built package', () => {
       const source = `
         const main = require('./dist/cjs/index.js');
         const testing = require('./dist/cjs/testing/index.js');
-        console.log(JSON.stringify([main.DEFAULTS.prefix, typeof testing.storeContract]));`;
-      expect(await evaluate(['--no-warnings', '--input-type=commonjs'], source)).toEqual(['lock', 'function']);
+        console.log(JSON.stringify([main.FENCING_TOKEN_HEADER, typeof testing.storeContract]));`;
+      expect(await evaluate(['--no-warnings', '--input-type=commonjs'], source)).toEqual([
+        'x-fencing-token',
+        'function',
+      ]);
     });
 
     test.each(['esm', 'cjs'])(

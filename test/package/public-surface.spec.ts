@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { DEFAULTS } from 'nestjs-redis-lock';
 import ts from 'typescript';
+import { DEFAULTS } from '../../libs/redis-lock/src/client/options/option-table.js';
 
 type Target = string | Record<'import' | 'require', { types: string }>;
 

@@ -56,7 +56,7 @@ test.each([
   120_000,
 );
 
-describe('In a clone that has built an earlier release, with fewer build tools', () => {
+describe('In a clone that has built another commit, with fewer build tools', () => {
   beforeEach(async () => {
     await cp(join(cwd, 'tool'), join(cwd, 'node_modules/rolldown'), { recursive: true });
     await mkdir(join(cwd, 'dist'));

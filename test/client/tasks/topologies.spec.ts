@@ -32,7 +32,7 @@ describeWithRedisServer('A task is retried by another node, listed and paused', 
     return attempts;
   }
 
-  test("on one Redis, where the record expires and continues the dashboard's history", async () => {
+  test('on one Redis, where the record expires and continues a history that was stored without one', async () => {
     const { url } = await fixture.ownRedis();
     const redis = newRedis(url);
     fixture.closeLater(() => redis.disconnect());
@@ -44,7 +44,7 @@ describeWithRedisServer('A task is retried by another node, listed and paused', 
     expect((await redis.ttl(name)) / 86_400).toBeCloseTo(35, 1);
   });
 
-  test('only within its own database, and database 0 keeps the channel name of earlier versions', async () => {
+  test('only within its own database, and the channel of database 0 has no suffix', async () => {
     const { url } = await fixture.ownRedis();
     const redis = newRedis(url);
     fixture.closeLater(() => redis.disconnect());

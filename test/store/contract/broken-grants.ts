@@ -68,13 +68,13 @@ export class GrantsToEverybody extends Store {
   }
 }
 
-export class PassesOverTheUncountable extends Store {
+export class PassesOverTheUnseen extends Store {
   override acquire(command: AcquireCommand): Promise<AcquireReply> {
     return super.acquire({ ...command, queue: command.queue && { arrival: command.queue.arrival } });
   }
 }
 
-export class RequeuesTheUncountable extends Store {
+export class RequeuesTheUnseen extends Store {
   override async acquire(command: AcquireCommand): Promise<AcquireReply> {
     const { key, member, queue } = command;
     if (queue?.unseen) await super.release({ key, member, minHoldMs: 0 });

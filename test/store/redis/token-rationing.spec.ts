@@ -16,7 +16,7 @@ describeWithRedis('Tokens while the counter is ahead of the clock', () => {
   const fixture = StoreFixture.use();
   const counter = async (): Promise<number> => Number(await fixture.redis.get(fixture.fence));
 
-  /** An hour, as clients of an earlier release can leave it under load. The counter is even. */
+  /** An hour, as clients that don't ration tokens can leave it under load. The counter is even. */
   async function putAhead(): Promise<number> {
     const ahead = (Date.now() + 60 * MINUTE) * 1_000;
     await fixture.redis.set(fixture.fence, ahead);
@@ -58,7 +58,7 @@ describeWithRedis('Tokens while the counter is ahead of the clock', () => {
     expect(tokens).toEqual([ahead + 1, ahead + 1]);
   });
 
-  test('a member from an earlier library version gets its reserved tokens, even in a batch that rations tokens', async () => {
+  test('a member without the leading zero gets its reserved tokens, even in a batch that rations tokens', async () => {
     const { store } = fixture;
     const token = await acquire('k', 'm#01');
     await acquire('k', 'old#1', { queue: { unseen: true } });

@@ -9,8 +9,8 @@ export { COOLDOWN_HOLDER } from '../shared/holder-messages.js';
 /**
  * The version of the protocol in docs/protocol.md: the names of keys, the fields and numbers that the scripts write,
  * members, and inbox messages. Clients with the same protocol exclude each other, whatever version of the library they
- * run. A change that earlier scripts don't understand raises it, and can't ship in a minor version. See
- * test/releases/scripts.spec.ts.
+ * run. A change that other scripts of this protocol don't understand raises it, and can't ship in a minor
+ * version. See test/releases/scripts.spec.ts.
  */
 export const PROTOCOL_VERSION = 1;
 
@@ -42,8 +42,8 @@ export const UNTIL_FIELD = '@until';
 export const HOLDS_FIELD = '@holds';
 
 /**
- * Ends the expiry of the member that joined a lock last. It isn't a field and doesn't change the number, so the scripts
- * of earlier releases read the lock as before.
+ * Ends the expiry of the member that joined a lock last. It isn't a field and doesn't change the number, so a script
+ * that ignores it still reads the lock right.
  */
 export const LAST_JOINED = '.0';
 
@@ -58,7 +58,8 @@ export const USED_FIELD = '@used';
 
 /**
  * The field that holds the total number of permits as the latest caller specified it, in the members hash of a lock
- * with shares. It looks like a member, because version 0.1 treats a hash with any other field as foreign data.
+ * with shares. It looks like a member, because protocol 1 lets a script take a hash with any other field for foreign
+ * data.
  */
 export const LIMIT_FIELD = '@limit#0';
 

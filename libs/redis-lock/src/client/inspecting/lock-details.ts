@@ -27,7 +27,7 @@ export interface LockDetails {
 }
 
 export function toLockDetails({ queued, ...lock }: LockDescription): LockDetails {
-  // Holders of version 0.1 don't store their limit, but waiters do.
+  // Protocol 1 allows a lock with shares that has no stored limit, but each waiter stores its own.
   const limit = lock.limit ?? lock.waiters[0]?.share?.limit;
   const { key, restMs, handedOff } = lock;
   const holders = lock.holders.map((holder) => toLockHolding(holder, limit));

@@ -1,10 +1,10 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { LockClient } from '../../client/lock-client.js';
 import { requireAdmin } from '../../client/inspecting/require-admin.js';
 import { toLockDetails, type LockDetails } from '../../client/inspecting/lock-details.js';
 import { isTaskBookkeeping } from '../../client/tasks/data/task-keys.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
+import { time } from '../../shared/time.js';
 import type { ListReply } from '../../store/lock-store.js';
 import type { Listing, LockRow } from '../frames.js';
 
@@ -71,7 +71,8 @@ export class LockPoller {
         this.listing = 'failed';
         this.error = error instanceof LockUnavailableError ? error.what : String(error);
       }
-      await sleep(Math.max(MIN_SCAN_INTERVAL_MS - (performance.now() - began), 0), signal);
+      const restMs = Math.max(MIN_SCAN_INTERVAL_MS - (performance.now() - began), 0);
+      await time.pause(restMs, undefined, { signal, ref: false }).catch(() => undefined);
     }
   }
 
@@ -92,7 +93,8 @@ export class LockPoller {
       const commands = (page.commands ?? 1) + (cursor === undefined ? 0 : await this.inspectUrgent(found));
       if (signal.aborted) return;
       if (cursor === undefined || found.size >= MAX_LOCKS) this.endScan(found, cursor !== undefined);
-      await sleep((commands * 1_000 * this.deps.servers()) / COMMANDS_PER_SECOND, signal);
+      const restMs = (commands * 1_000 * this.deps.servers()) / COMMANDS_PER_SECOND;
+      await time.pause(restMs, undefined, { signal, ref: false });
     } while (cursor !== undefined && found.size < MAX_LOCKS && !signal.aborted);
   }
 
@@ -126,8 +128,4 @@ export class LockPoller {
     const row = this.deps.rowOf(lock, before);
     return before && isDeepStrictEqual(row, before) ? before : row;
   }
-}
-
-async function sleep(ms: number, signal: AbortSignal): Promise<void> {
-  await pause(ms, undefined, { signal, ref: false }).catch(() => undefined);
 }

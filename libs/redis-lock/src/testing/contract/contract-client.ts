@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import type { ForcedNotice, Grant, GrantInbox, LockStore } from '../../store/lock-store.js';
-import { sleep, until } from './polling.js';
+import { sleep } from '../../shared/time.js';
+import { until } from './polling.js';
 
 /** A client of the store. It names its members, and records what its inbox receives. */
 export class ContractClient {

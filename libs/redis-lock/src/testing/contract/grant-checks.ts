@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { GRANT_CONFIRM_MS, RESERVED_TOKENS } from '../../store/lock-store.js';
 import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT, type Checks } from './store-harness.js';
-import { sleep } from './polling.js';
+import { sleep } from '../../shared/time.js';
 
 /** Checks of the grant that a release makes to the next waiter. Each check gets a client whose inbox is open. */
 export const grantChecks: Checks = {

@@ -1,9 +1,5 @@
 import assert from 'node:assert/strict';
-
-/** Uses the global timers, which a test may have faked, so that an in-memory store can be checked without waiting. */
-export async function sleep(ms: number): Promise<void> {
-  await new Promise((resolve) => setTimeout(resolve, ms));
-}
+import { sleep } from '../../shared/time.js';
 
 /** Polls until the result isn't `false`, and returns it. */
 export async function until<T>(

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { GRANT_CONFIRM_MS, RESERVED_SHARE_TOKENS } from '../../store/lock-store.js';
 import { expectAcquired, expectFullLease, expectHeld, LEASE, expectQueued, type Checks } from './store-harness.js';
 import { ALL, holdersOf, namesOf, ONE, reduce, share, TWO } from './share-helpers.js';
-import { sleep } from './polling.js';
+import { sleep } from '../../shared/time.js';
 
 /** Checks of the queue for permits. Each check gets a client whose inbox is open. */
 export const shareQueueChecks: Checks = {

@@ -15,7 +15,8 @@ import type {
   Share,
 } from '../../store/lock-store.js';
 import { ContractClient } from './contract-client.js';
-import { sleep, until } from './polling.js';
+import { sleep } from '../../shared/time.js';
+import { until } from './polling.js';
 
 export const LEASE = 30_000;
 /** Short enough to wait for, and long enough for a few commands on a busy machine. */

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { GRANT_CONFIRM_MS, type LockAnswers } from '../../store/lock-store.js';
 import { expectAcquired, LEASE, SHORT, type StoreHarness, type Checks } from './store-harness.js';
-import { sleep, until } from './polling.js';
+import { sleep } from '../../shared/time.js';
+import { until } from './polling.js';
 
 /** Texts that must come back unchanged. */
 const TEXTS = ['{"id":7}', '', ' ', '"€ 中文 😀"', 'a\0b', '\r\n', '7', 'x'.repeat(100_000)];

@@ -9,7 +9,7 @@ export interface TaskState {
 
 export const NO_STATE: TaskState = { record: NO_RECORD, settings: NO_SETTINGS };
 
-/** Returns the newest schedule that any node has declared. Nodes of earlier releases only set `record.schedule`. */
+/** Returns the newest schedule that any node has declared. A record of the first format has only `schedule`. */
 export function latestDeclared({ record, settings }: TaskState): Declared | undefined {
   const [one, other] = [record.declared, settings.declared];
   const latest = (one?.at ?? 0) >= (other?.at ?? 0) ? one : other;

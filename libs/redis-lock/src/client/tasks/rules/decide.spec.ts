@@ -221,7 +221,7 @@ describe.each<[string, Row<string>[]]>([
       ['a node with fewer attempts leaves the retry to others', '02:10:29', [failed], ''],
       ['a node with fewer attempts does not give up during a pause', '02:20', [failed, paused('02:05')], ''],
       [
-        'a node without attempts leaves the retry to an earlier release',
+        'a node without attempts leaves the retry to others if the record has no limit',
         '02:10',
         [{ record: { tick: TWO, open: { tick: TWO, attempt: 1, retryAt: at('02:10') } } }],
         '',

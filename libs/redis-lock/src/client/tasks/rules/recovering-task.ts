@@ -34,6 +34,6 @@ function decideCheck(facts: CheckFacts): CheckDecision {
     return { action: 'lock', run, ifFreeFor: run };
   }
   if (isSameRecord(record, facts.record)) return isPending ? { action: 'wait' } : settle;
-  // If the task was an interval, keep its cooldown. Old nodes may still be up, and nothing else spaces out their runs.
+  // If the task was an interval, keep its cooldown. Nodes may still run it so, and nothing else spaces their runs.
   return { action: 'lock', ifFreeFor: { periodMs: intervalOf(facts.record.declared?.schedule) } };
 }
