@@ -21,7 +21,7 @@ export class CheckoutCopy {
     await copy.#add('.', flags, ['node_modules', '.setup.pid']);
     await copy.#add('node_modules', flags, ['.cache']);
     await copy.#add(`${CACHE}/redis-lock`, '-a', []);
-    // Servers and earlier releases are large, and don't depend on the installed packages.
+    // Servers and the last release are large, and don't depend on the installed packages.
     for (const name of ['servers', 'releases']) {
       mkdirSync(join(root, CACHE, name), { recursive: true });
       symlinkSync(join(root, CACHE, name), join(copy.folder, CACHE, name));
