@@ -54,7 +54,7 @@ const LONG = [
   'store/redis/lua-5.4',
   'store/redis/topologies/valkey-rights',
   '(transactions|typeorm)/postgres',
-  // The examples in the manual, the packed package, and earlier releases
+  // The examples in the manual, the packed package, the last release, and stored data
   'docs/(custom-store|examples|getting-started|install-lines|migrating|pages|recipes|testing(-module)?|unit-testing)',
   'package/(api-reference|bundled-app|command-line|links|package|public-surface|store-entry)',
   'releases',

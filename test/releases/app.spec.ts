@@ -7,7 +7,7 @@ import { startMariadb, startRedis } from '../../scripts/lib/servers.mjs';
 import { describeWithServers, newRedis, LONG_COMMAND_TIMEOUT } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { today, type Checkout } from './support/checkout.js';
-import { describeReleases, isSince } from './support/describe-releases.js';
+import { describeLastRelease } from './support/last-release.js';
 import { SaleNode } from './support/sale-node.js';
 
 const STOCK = 100;
@@ -16,6 +16,15 @@ const BUYERS = [1, 2, 2 ** 31 - 1];
 const CATALOGUE = { items: [{ id: 1, name: '茶 🍵', cents: 450 }] };
 const PAYMENT = { id: 'p1', orderId: '1', cents: 450 };
 const PURCHASED = { status: 400, body: { message: 'User has already purchased' } };
+
+/** What only the release uses: a second lock around its migrations, copies of its tasks' runs, and a second fence. */
+const RETIRED = [
+  'flash-sale:lock:{schema}',
+  'flash-sale:lock:{scheduler:relay:runs}',
+  'flash-sale:lock:{scheduler:reconcile-sale:runs}',
+  'flash-sale:lock:{scheduler:pending-orders:runs}',
+  '{flash-sale:product:<id>}:fence',
+];
 
 /** The app's part of a key or channel: without ids and times, and without what the library or BullMQ append. */
 function patternOf(name: string): string {
@@ -26,8 +35,7 @@ function patternOf(name: string): string {
 }
 
 describeWithServers("Today's example app beside", () => {
-  describeReleases((release) => {
-    const hasQueue = isSince(release, '8f68022');
+  describeLastRelease((release) => {
     const cleanup = new Cleanup();
     const usedNames = new Set<string>();
     const oldRows = new Map<string, RowDataPacket[]>();
@@ -43,18 +51,16 @@ describeWithServers("Today's example app beside", () => {
     const persisted = (node: SaleNode, id: unknown): Promise<boolean> =>
       waitFor(async () => (await node.send('GET', `/voucher-order/${String(id)}`)).body.status === 'persisted');
 
-    /** With the statement that the release's users have. */
     async function addVoucher(id: number, node: SaleNode): Promise<void> {
       const voucher = {
         id,
         stock: STOCK,
         begin: '2020-01-02 03:04:05',
         end: '2100-01-01',
-        ...(hasQueue && { total: STOCK }),
+        total: STOCK,
       };
       await database.query('INSERT INTO seckill_voucher SET ?', voucher);
-      if (hasQueue)
-        await waitFor(async () => (await node.send('GET', `/voucher-order/seckill/${id}/books`)).body.gate === 'open');
+      await waitFor(async () => (await node.send('GET', `/voucher-order/seckill/${id}/books`)).body.gate === 'open');
     }
 
     /** Uses every route that stores something, and returns the ids of the orders. */
@@ -67,17 +73,15 @@ describeWithServers("Today's example app beside", () => {
         await node.send('POST', `/orders/${orders[0]}/process`),
         await node.send('POST', `/stock/${voucher}/deduct`, { quantity: 3 }),
       ];
-      if (hasQueue) {
-        orders.push(String((await node.buy(3, voucher, '/queued')).body.orderId));
-        await persisted(node, orders.at(-1));
-        responses.push(
-          await node.send('PUT', '/catalogue', CATALOGUE),
-          await node.send('POST', '/payments/callback', PAYMENT),
-          await node.send('POST', '/labels/1'),
-        );
-        for (const path of ['/rates', '/report'])
-          await waitFor(async () => (await node.send('GET', path)).status === 200);
-      }
+      orders.push(String((await node.buy(3, voucher, '/queued')).body.orderId));
+      await persisted(node, orders.at(-1));
+      responses.push(
+        await node.send('PUT', '/catalogue', CATALOGUE),
+        await node.send('POST', '/payments/callback', PAYMENT),
+        await node.send('POST', '/labels/1'),
+      );
+      for (const path of ['/rates', '/report'])
+        await waitFor(async () => (await node.send('GET', path)).status === 200);
       expect(responses.filter(({ status }) => status >= 300)).toEqual([]);
       return orders;
     }
@@ -85,8 +89,7 @@ describeWithServers("Today's example app beside", () => {
     beforeAll(async () => {
       const [server, mariadb] = await Promise.all([startRedis(), startMariadb()]);
       cleanup.add(() => Promise.all([server.stop(), mariadb.stop()]));
-      // Values as text, so that an id may change its type of column.
-      database = await createConnection({ uri: mariadb.url, typeCast: (field) => field.string('utf8') });
+      database = await createConnection(mariadb.url);
       cleanup.add(() => database.end());
       redis = newRedis(server.url);
       cleanup.add(() => redis.disconnect());
@@ -139,7 +142,7 @@ describeWithServers("Today's example app beside", () => {
         for (const user of BUYERS) expect(await now.buy(user, 1, route)).toMatchObject(PURCHASED);
       }
       await waitFor(async () => (await now.send('GET', '/voucher-order/seckill/1/books')).body.gate === 'open');
-      expect(await now.buy(hasQueue ? 3 : 1, 1, '/queued')).toMatchObject(PURCHASED);
+      expect(await now.buy(3, 1, '/queued')).toMatchObject(PURCHASED);
     });
 
     test('deducts from the same stock', async () => {
@@ -172,14 +175,10 @@ describeWithServers("Today's example app beside", () => {
       }
     });
 
-    test.each<[string, number]>(
-      hasQueue
-        ? [
-            ['', 3],
-            ['/queued', 4],
-          ]
-        : [['', 3]],
-    )('creates one order per user when clicks on seckill/:id%s reach both versions', async (route, voucher) => {
+    test.each<[string, number]>([
+      ['', 3],
+      ['/queued', 4],
+    ])('creates one order per user when clicks on seckill/:id%s reach both versions', async (route, voucher) => {
       await addVoucher(voucher, now);
       const users = Array.from({ length: 20 }, (_, index) => index + 1);
       for (const user of users) {
@@ -196,8 +195,6 @@ describeWithServers("Today's example app beside", () => {
       for (const node of [old, now]) expect((await node.send('GET', '/stats')).body.indexHits).toBe(0);
     });
 
-    if (!hasQueue) return;
-
     test('reads the catalogue, and replays a payment', async () => {
       expect((await now.send('GET', '/catalogue')).body).toEqual(CATALOGUE);
       expect(await now.send('POST', '/payments/callback', PAYMENT)).toEqual(
@@ -206,7 +203,7 @@ describeWithServers("Today's example app beside", () => {
     });
 
     test(
-      "persists the release's reservations after it stops, and uses every Redis key and channel that it used",
+      "persists the release's reservations after it stops, and uses the same Redis keys and channels",
       async () => {
         await now.stop();
         // While the lock of this buyer is taken, the old worker can't persist the order.
@@ -227,7 +224,7 @@ describeWithServers("Today's example app beside", () => {
         now = await start(today);
         await persisted(now, reserved.body.orderId);
         await trade(now, 5);
-        const unused = (): string[] => oldNames.filter((name) => !usedNames.has(name));
+        const unused = (): string[] => oldNames.filter((name) => !usedNames.has(name) && !RETIRED.includes(name));
         await Promise.allSettled([waitFor(() => unused().length === 0)]);
         expect(oldNames).toContain('flash-sale:{sale}:gate:<id>');
         expect(unused()).toEqual([]);

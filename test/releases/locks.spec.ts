@@ -2,8 +2,6 @@ import { afterEach, expect, jest, test } from '@jest/globals';
 import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
 import { describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
-import { today } from './support/checkout.js';
-import { isSince } from './support/describe-releases.js';
 import { describeBothWays } from './support/versions.js';
 
 const KEYS = ['order:7', '{user:7}:cart', 'a}b', '{}{a', 'back\\slash', 'two words', '订单:é🔒', 'A#1/2*3!%'];
@@ -34,7 +32,7 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
   const conflicts = isRedlock ? CONFLICTS.slice(0, 1) : CONFLICTS;
 
   describeWithRedisServer(`Locks on ${topology}:`, () => {
-    describeBothWays(topology, ({ release, first, second, servers, queued }) => {
+    describeBothWays(topology, ({ first, second, servers, queued }) => {
       test.each([{}, { prefix: 'my-app:v1.locks' }])('any key is exclusive, with %j', async (options) => {
         const [holder, other] = [first.client(options), second.client(options)];
         for (const key of KEYS) {
@@ -150,41 +148,37 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
         });
       }
 
-      if (second.checkout === today || isSince(release, '8f68022')) {
-        test.each(conflicts)('%s can be listed, inspected and force-released', async (_, held, wanted) => {
-          const key = '{user:7}:cart';
-          const lock = await first.locks.acquire(key, held);
-          const holders = [{ token: lock.fencingToken, pid: process.pid }];
-          expect(await second.locks.inspect(key)).toMatchObject({ holders });
-          expect((await second.locks.list()).locks).toMatchObject([{ key, holders }]);
-          expect(await second.locks.forceRelease(key)).toMatchObject({ released: holders });
-          await second.locks.acquire(key, wanted);
-          await expect(lock.extend()).rejects.toMatchObject({ code: 'LOCK_LOST' });
-        });
-      }
+      test.each(conflicts)('%s can be listed, inspected and force-released', async (_, held, wanted) => {
+        const key = '{user:7}:cart';
+        const lock = await first.locks.acquire(key, held);
+        const holders = [{ token: lock.fencingToken, pid: process.pid }];
+        expect(await second.locks.inspect(key)).toMatchObject({ holders });
+        expect((await second.locks.list()).locks).toMatchObject([{ key, holders }]);
+        expect(await second.locks.forceRelease(key)).toMatchObject({ released: holders });
+        await second.locks.acquire(key, wanted);
+        await expect(lock.extend()).rejects.toMatchObject({ code: 'LOCK_LOST' });
+      });
 
-      if (isSince(release, '8f68022')) {
-        test('a holder and a waiter are notified of a forced release', async () => {
-          const lock = await first.locks.acquire('key');
-          // On Redlock, the waiter's attempts briefly hold any server that this lock lacks. It would be forced as a holder.
-          const own = await waitFor(async () => {
-            const held = await second.locks.acquire('other');
-            if (!isRedlock) return held;
-            const found = await Promise.all(servers.map(async (redis) => redis.exists('lock:{other}')));
-            if (found.every(Boolean)) return held;
-            await held.release();
-            return undefined;
-          });
-          const waiting = first.locks.acquire('other').catch((error: unknown) => error);
-          await queued('other');
-          await second.locks.forceRelease('key', { by: 'the operator' });
-          expect(await waitFor(() => lock.lost)).toMatchObject({ reason: 'forced', by: 'the operator' });
-          const [waiter] = (await second.locks.inspect('other')).waiters;
-          await second.locks.forceRelease('other', { member: waiter!.member });
-          expect(await waiting).toMatchObject({ code: 'LOCK_BUSY' });
-          expect(own.held).toBe(true);
+      test('a holder and a waiter are notified of a forced release', async () => {
+        const lock = await first.locks.acquire('key');
+        // On Redlock, the waiter's attempts briefly hold any server that this lock lacks. It would be forced as a holder.
+        const own = await waitFor(async () => {
+          const held = await second.locks.acquire('other');
+          if (!isRedlock) return held;
+          const found = await Promise.all(servers.map(async (redis) => redis.exists('lock:{other}')));
+          if (found.every(Boolean)) return held;
+          await held.release();
+          return undefined;
         });
-      }
+        const waiting = first.locks.acquire('other').catch((error: unknown) => error);
+        await queued('other');
+        await second.locks.forceRelease('key', { by: 'the operator' });
+        expect(await waitFor(() => lock.lost)).toMatchObject({ reason: 'forced', by: 'the operator' });
+        const [waiter] = (await second.locks.inspect('other')).waiters;
+        await second.locks.forceRelease('other', { member: waiter!.member });
+        expect(await waiting).toMatchObject({ code: 'LOCK_BUSY' });
+        expect(own.held).toBe(true);
+      });
 
       if (isRedlock) return;
 
@@ -214,23 +208,10 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
         expect(await one.tryAcquire({ take: 2 })).not.toBeNull();
       });
 
-      if (isSince(release, '8f68022')) {
-        test('inspect shows the size of a semaphore', async () => {
-          await first.locks.acquire('key', { permits: 4 });
-          expect(await second.locks.inspect('key')).toMatchObject({ kind: 'semaphore', permits: 4 });
-        });
-      } else if (second.checkout === today) {
-        test("inspect shows the size of a semaphore only once today's version has used it", async () => {
-          await first.locks.acquire('key', { permits: 4 });
-          expect(await second.locks.inspect('key')).toMatchObject({
-            kind: 'semaphore',
-            permits: undefined,
-            holders: [{}],
-          });
-          await second.locks.run('key', () => {}, { permits: 4 });
-          expect(await second.locks.inspect('key')).toMatchObject({ permits: 4 });
-        });
-      }
+      test('inspect shows the size of a semaphore', async () => {
+        await first.locks.acquire('key', { permits: 4 });
+        expect(await second.locks.inspect('key')).toMatchObject({ kind: 'semaphore', permits: 4 });
+      });
 
       test('a writer that downgrades lets a waiting reader in', async () => {
         const writer = await first.locks.readWrite('key').write.acquire();

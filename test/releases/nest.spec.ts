@@ -4,7 +4,6 @@ import { describe, expect, test } from '@jest/globals';
 import type { Frame } from '../../libs/redis-lock/src/dashboard/frames.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
-import { isSince } from './support/describe-releases.js';
 import { startShop, type Shop } from './support/shop.js';
 import { describeBothWays } from './support/versions.js';
 
@@ -24,8 +23,13 @@ async function finishedTask({ url }: Shop): Promise<object> {
   }
 }
 
+async function send(shop: Shop, key: string): Promise<unknown[]> {
+  const response = await shop.post('/idempotent-slow', { 'idempotency-key': key });
+  return [response.status, await response.json()];
+}
+
 describeWithRedisServer('Nest apps:', () => {
-  describeBothWays('one Redis', ({ release, first, second }) => {
+  describeBothWays('one Redis', ({ first, second, queued }) => {
     describe.each(['/', '/namespaced/'])('at %s', (base) => {
       test.each(['locked', 'locked-handler'])('%s takes the same lock', async (route) => {
         const [one, other] = [await startShop(first), await startShop(second)];
@@ -56,16 +60,43 @@ describeWithRedisServer('Nest apps:', () => {
       }
     });
 
-    // Later releases refuse such a key.
-    if (!isSince(release, '78974f5')) {
-      test('a response that a release stored under a key with a comma is replayed', async () => {
-        const [older, newer] = first.checkout === release ? [first, second] : [second, first];
-        for (const version of [older, newer]) {
-          const response = await (await startShop(version)).post('/idempotent-envelope', { 'idempotency-key': '1,2' });
-          expect([response.status, await response.json()]).toEqual([201, { data: { by: release.name } }]);
-        }
+    describe.each([
+      ['"k"', '"k"'],
+      ['"k"', 'k'],
+      ['k', '"k"'],
+      ['"k", "k"', '"k"'],
+    ])('a request with the key %s, and its retry with %s,', (key, retryKey) => {
+      test('run once, one after the other', async () => {
+        const [one, other] = [await startShop(first), await startShop(second)];
+        for (const shop of [one, other]) shop.slow.finish();
+        const original = [201, { by: first.checkout.name }];
+        expect([await send(one, key), await send(other, retryKey)]).toEqual([original, original]);
+        expect([one.slow.runs, other.slow.runs]).toEqual([1, 0]);
       });
-    }
+
+      test('run once if the retry arrives during the work', async () => {
+        const [one, other] = [await startShop(first), await startShop(second)];
+        const request = send(one, key);
+        await waitFor(() => one.slow.runs);
+        const retry = send(other, retryKey);
+        await queued('slow:k');
+        for (const shop of [one, other]) shop.slow.finish();
+        const original = [201, { by: first.checkout.name }];
+        expect([await request, await retry]).toEqual([original, original]);
+        expect([one.slow.runs, other.slow.runs]).toEqual([1, 0]);
+      });
+    });
+
+    test('requests with quoted keys that reach both versions at once run once', async () => {
+      const shops = [await startShop(first), await startShop(second)];
+      for (const shop of shops) shop.slow.finish();
+      for (let round = 1; round <= 20; round++) {
+        const [response, ...others] = await Promise.all([...shops, ...shops].map((shop) => send(shop, `"k${round}"`)));
+        expect(response).toEqual([201, { by: expect.any(String) }]);
+        expect(others).toEqual([response, response, response]);
+        expect(shops[0]!.slow.runs + shops[1]!.slow.runs).toBe(round);
+      }
+    });
 
     test('a handler that sent its own response neither runs again nor hangs', async () => {
       const request = ['/idempotent-written', { 'idempotency-key': 'k' }] as const;
@@ -73,11 +104,7 @@ describeWithRedisServer('Nest apps:', () => {
       const original = await (await one.post(...request)).text();
       await waitFor(async () => (await one.post(...request)).status === 201);
       const replayed = await other.post(...request);
-      // Earlier releases neither store such a body nor read it.
-      const withoutBody =
-        first.checkout === release ? [201, ''] : [409, '{"statusCode":409,"error":"LOCK_ANSWER_NOT_KEPT"}'];
-      const expected = isSince(release, 'abe6745') ? [201, original] : withoutBody;
-      expect([replayed.status, await replayed.text()]).toEqual(expected);
+      expect([replayed.status, await replayed.text()]).toEqual([201, original]);
     });
 
     test('a scheduled task runs on one of them', async () => {
@@ -85,8 +112,6 @@ describeWithRedisServer('Nest apps:', () => {
       expect(await (await one.post('/task')).text()).toBe('ran');
       expect(await (await other.post('/task')).text()).toBe('');
     });
-
-    if (!isSince(release, '8f68022')) return;
 
     const task = {
       key: 'scheduler:report',

@@ -3,7 +3,6 @@ import { CronJob, CronTime } from 'cron';
 import type { AcquireTelemetry, LockClient } from 'nestjs-redis-lock';
 import { describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
-import { isSince } from './support/describe-releases.js';
 import { describeBothWays, type Version } from './support/versions.js';
 
 describeWithRedisServer('Features built on locks:', () => {
@@ -111,10 +110,8 @@ describeWithRedisServer('Features built on locks:', () => {
       const third = await first.locks.join(joined.serialize());
       expect([await first.locks.isLocked('key'), await first.locks.tryAcquire('key')]).toEqual([true, null]);
       expect(await third.release()).toBe('released');
-      // The first release can neither list holders nor force them out.
-      const { locks } = isSince(release, '8f68022') || first.checkout !== release ? first : second;
-      expect((await locks.inspect('key')).holders).toHaveLength(2);
-      expect((await locks.forceRelease('key')).released).toHaveLength(2);
+      expect((await first.locks.inspect('key')).holders).toHaveLength(2);
+      expect((await first.locks.forceRelease('key')).released).toHaveLength(2);
       await Promise.all([lock.release(), joined.release()]);
       expect(await servers[0]?.exists('lock:{key}')).toBe(0);
     });
@@ -144,24 +141,20 @@ describeWithRedisServer('Features built on locks:', () => {
       await write(second, 21);
     });
 
-    if (isSince(release, 'abe6745')) {
-      test('each version retries a tick that failed on the other version, and the list shows both runs', async () => {
-        const job = { cronTime: new CronTime(new Date()) };
-        const failing = first.locks.guard('export', async () => Promise.reject(new Error('broke')), { attempts: 2 });
-        await expect(failing.call(job)).rejects.toThrow('broke');
-        await first.locks.close();
-        const guarded = second.locks.guard('export', () => undefined, { attempts: 2, job: () => job });
-        const reader = (first.checkout === release ? second : first).client();
-        const task = await waitFor(async () => (await reader.listTasks()).find(({ lastSuccess }) => lastSuccess));
-        expect(task.runs).toMatchObject([
-          { attempt: 2, failed: false },
-          { attempt: 1, failed: true },
-        ]);
-        expect(await guarded.call(job)).toBeUndefined();
-      });
-    }
-
-    if (!isSince(release, '8f68022')) return;
+    test('each version retries a tick that failed on the other version, and the list shows both runs', async () => {
+      const job = { cronTime: new CronTime(new Date()) };
+      const failing = first.locks.guard('export', async () => Promise.reject(new Error('broke')), { attempts: 2 });
+      await expect(failing.call(job)).rejects.toThrow('broke');
+      await first.locks.close();
+      const guarded = second.locks.guard('export', () => undefined, { attempts: 2, job: () => job });
+      const reader = (first.checkout === release ? second : first).client();
+      const task = await waitFor(async () => (await reader.listTasks()).find(({ lastSuccess }) => lastSuccess));
+      expect(task.runs).toMatchObject([
+        { attempt: 2, failed: false },
+        { attempt: 1, failed: true },
+      ]);
+      expect(await guarded.call(job)).toBeUndefined();
+    });
 
     test("a waiter finds the holder's trace", async () => {
       const observed = (version: Version, caller: AcquireTelemetry): LockClient =>

@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { PROTOCOL_VERSION } from '../../libs/redis-lock/src/store/layout.js';
@@ -6,22 +7,17 @@ import { inspectScript } from '../../libs/redis-lock/src/store/redis/scripts/ins
 import { releaseScript } from '../../libs/redis-lock/src/store/redis/scripts/release.js';
 import { renewScript } from '../../libs/redis-lock/src/store/redis/scripts/renew.js';
 import { LockFixture } from '../support/lock-fixture.js';
-import { untilQueued } from '../support/queue.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
-import { RELEASES } from './releases.js';
 import { LIBRARY, type Checkout } from './support/checkout.js';
-import { describeReleases } from './support/describe-releases.js';
+import { describeLastRelease } from './support/last-release.js';
 import { ScriptClient, type ScriptTexts } from './support/script-client.js';
 
 const MINUTE = 60_000;
 
-/** Reads them from where the first release keeps them. */
 async function scriptsOf(release: Checkout): Promise<ScriptTexts> {
-  const lua = async (name: keyof ScriptTexts): Promise<string> => {
-    const file = join(release.workspace(LIBRARY), `dist/esm/stores/redis/scripts/${name}.js`);
-    return ((await import(file)) as Record<string, { lua: string }>)[`${name}Script`]!.lua;
-  };
+  const lua = (name: keyof ScriptTexts): Promise<string> =>
+    readFile(join(release.workspace(LIBRARY), `dist/lua/${name}.lua`), 'utf8');
   return {
     acquire: await lua('acquire'),
     release: await lua('release'),
@@ -30,44 +26,26 @@ async function scriptsOf(release: Checkout): Promise<ScriptTexts> {
   };
 }
 
-describeWithRedisServer("Today's scripts, beside the first ones of their protocol:", () => {
+describeWithRedisServer("Today's scripts, beside those of", () => {
   const fixture = LockFixture.use();
 
   // Scripts may change in how they do it. Where this fails, they differ in what they write or say, and the two versions may
   // not exclude each other any more: make the new script understand the old way, or raise PROTOCOL_VERSION
-  // (store/layout.ts), say so in the changelog, and compare with the first release of the new protocol.
-  describeReleases(
-    (release) => {
-      test('write, reply and publish the same (a difference needs a new PROTOCOL_VERSION)', async () => {
-        const ours = {
-          acquire: acquireScript.lua,
-          release: releaseScript.lua,
-          renew: renewScript.lua,
-          inspect: inspectScript.lua,
-        };
-        expect(PROTOCOL_VERSION).toBe(1);
-        const [before, now] = [await everythingOf(await scriptsOf(release), 'before'), await everythingOf(ours, 'now')];
-        expect(now).toEqual(before);
-        const steps = ['held', 'queued', 'granted', 'confirmed', 'unseen', 'passed on', 'resting', 'left'];
-        expect(before.map(({ what }) => what)).toEqual(steps);
-      });
-    },
-    RELEASES.slice(0, 1),
-  );
-
-  test('write no semaphore field that the first release mistakes for foreign data', async () => {
-    const client = fixture.client();
-    const uploads = client.semaphore('uploads', { permits: 1 });
-    const lock = await uploads.acquire();
-    const waiting = uploads.acquire({ wait: '1m' });
-    await untilQueued(fixture, 'uploads', 1);
-    const members = `${fixture.redisKey('uploads')}:members`;
-    const fields = (await fixture.redis.hkeys(members)).filter((field) => field !== '@used');
-    expect(fields).toHaveLength(3);
-    expect(fields.filter((field) => !/#\d+$/.test(field))).toEqual([]);
-    await lock.release();
-    await (await waiting).release();
-    await fixture.expectNothingLeft();
+  // (store/layout.ts), and say so in the changelog.
+  describeLastRelease((release) => {
+    test('write, reply and publish the same (a difference needs a new PROTOCOL_VERSION)', async () => {
+      const ours = {
+        acquire: acquireScript.lua,
+        release: releaseScript.lua,
+        renew: renewScript.lua,
+        inspect: inspectScript.lua,
+      };
+      expect(PROTOCOL_VERSION).toBe(1);
+      const [before, now] = [await everythingOf(await scriptsOf(release), 'before'), await everythingOf(ours, 'now')];
+      expect(now).toEqual(before);
+      const steps = ['held', 'queued', 'granted', 'confirmed', 'unseen', 'passed on', 'resting', 'left'];
+      expect(before.map(({ what }) => what)).toEqual(steps);
+    });
   });
 
   /** The data in Redis and the reply after each step of a lock's life, without the values that vary between runs. */

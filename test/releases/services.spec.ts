@@ -5,13 +5,13 @@ import { LockFixture } from '../support/lock-fixture.js';
 import { untilQueued } from '../support/queue.js';
 import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../support/redis.js';
 import { LIBRARY } from './support/checkout.js';
-import { describeReleases } from './support/describe-releases.js';
+import { describeLastRelease } from './support/last-release.js';
 
 describeWithRedisServer("Where scripts can't publish, beside", () => {
   const fixture = LockFixture.use();
 
-  describeReleases((release) => {
-    test('a lock is granted to the earlier release by a message and passes back, with one token counter', async () => {
+  describeLastRelease((release) => {
+    test('a lock is granted to the release by a message and passes back, with one token counter', async () => {
       const { network, connection } = await Service.before(fixture.server.port, PROFILES['ElastiCache Serverless']);
       fixture.closeLater(() => network.close());
       const { createLockClient }: typeof Library = await release.import(LIBRARY);

@@ -4,12 +4,11 @@ import type { LockHandle } from 'nestjs-redis-lock';
 import { Network } from '../../scripts/lib/network.mjs';
 import { describeWithRedisServer } from '../support/redis.js';
 import { leftOf } from '../support/wait-for.js';
-import { isSince } from './support/describe-releases.js';
 import { describeBothWays } from './support/versions.js';
 
 // Tokens are the server's time in µs; its clock for expiry may be some ms behind that.
 describeWithRedisServer('Waiting for the other version:', () => {
-  describeBothWays('one Redis', ({ release, first, second, servers, queued }) => {
+  describeBothWays('one Redis', ({ first, second, servers, queued }) => {
     afterEach(async () => {
       const left = await leftOf(async () => servers[0]!.keys('lock:{*'));
       if (left.length > 0) throw new Error(`Left behind: ${left.join(', ')}`);
@@ -88,9 +87,6 @@ describeWithRedisServer('Waiting for the other version:', () => {
       expect(await (await other.acquire({ take: 4, wait: 0 })).release()).toBe('released');
     });
 
-    // The rest takes seconds of real time, so only the release that differs most runs it.
-    if (isSince(release, '8f68022')) return;
-
     test('the lock passes on when its lease expires', async () => {
       const lock = await first.locks.acquire('key', { ttl: '1s', renew: false });
       await using next = await second.locks.acquire('key');
@@ -111,7 +107,7 @@ describeWithRedisServer('Waiting for the other version:', () => {
       try {
         const lock = await second.locks.acquire('key');
         const work = (held: LockHandle): Promise<number> => held.extend().then(() => held.fencingToken);
-        const calls = Promise.allSettled([1, 2].map(() => silent.run('key', work, { fair: true })));
+        const calls = Promise.all([1, 2].map(() => silent.run('key', work, { fair: true })));
         await queued('key', 2);
         const waiting = second.client().acquire('key');
         await queued('key', 3);
@@ -122,13 +118,11 @@ describeWithRedisServer('Waiting for the other version:', () => {
         const next = await waiting;
         expect(next.fencingToken - granted).toBeGreaterThanOrEqual(2_990_000);
         expect(network.passed('messages') - messages).toBe(1);
-        // The late confirmation fails. The first release rejects that caller, and today's queues it again.
+        // The late confirmation fails, and that caller queues again.
         network.release('commands');
         expect(await silent.isLocked('key')).toBe(true);
         expect(await next.release()).toBe('released');
-        const tokens = (await calls).flatMap((call) => (call.status === 'fulfilled' ? [call.value] : []));
-        expect(tokens).not.toEqual([]);
-        expect(Math.min(...tokens)).toBeGreaterThan(next.fencingToken);
+        expect(Math.min(...(await calls))).toBeGreaterThan(next.fencingToken);
       } finally {
         await silent.close();
         network.close();

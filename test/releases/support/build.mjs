@@ -1,9 +1,9 @@
-// Builds commits from git history: `node build.mjs <folder> <commit>…`. Each one uses its own lockfile and build script,
+// Builds a commit from git history: `node build.mjs <folder> <commit>`. It uses its own lockfile and build script,
 // so nothing in today's tree can change the result.
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, realpath, rm, writeFile } from 'node:fs/promises';
-import { availableParallelism, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
 import { Janitor } from '../../../scripts/lib/janitor.mjs';
 import { npm, run } from '../../../scripts/lib/run.mjs';
 import { oneAtATime } from '../../../scripts/setup/one-at-a-time.mjs';
@@ -30,15 +30,7 @@ async function build(commit, folder) {
   await janitor.finish();
 }
 
-const [cache, ...commits] = process.argv.slice(2);
-if (!cache) throw new Error('Usage: node build.mjs <folder> <commit>…');
-await mkdir(cache, { recursive: true });
-// One build per core. All at once would starve the specs that run meanwhile, until they time out.
-const queue = commits.values();
-const buildQueued = async () => {
-  for (const commit of queue) {
-    const folder = join(cache, commit);
-    await oneAtATime(() => build(commit, folder), `${folder}.pid`);
-  }
-};
-await Promise.all(Array.from({ length: availableParallelism() }, buildQueued));
+const [folder, commit] = process.argv.slice(2);
+if (!folder || !commit) throw new Error('Usage: node build.mjs <folder> <commit>');
+await mkdir(dirname(folder), { recursive: true });
+await oneAtATime(() => build(commit, folder), `${folder}.pid`);

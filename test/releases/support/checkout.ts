@@ -5,10 +5,8 @@ import { root } from '../../../scripts/lib/run.mjs';
 
 export const LIBRARY = 'nestjs-redis-lock';
 
-export interface Manifest {
+interface Manifest {
   readonly exports: Record<string, string | { import: { default: string } }>;
-  readonly files: string[];
-  readonly bin?: Record<string, string>;
 }
 
 /** A built copy of this repository. It finds its workspaces by name, wherever that commit keeps them. */
@@ -22,7 +20,7 @@ export class Checkout {
     return realpathSync(join(this.folder, 'node_modules', name));
   }
 
-  get manifest(): Manifest {
+  private get manifest(): Manifest {
     return JSON.parse(readFileSync(join(this.workspace(LIBRARY), 'package.json'), 'utf8')) as Manifest;
   }
 

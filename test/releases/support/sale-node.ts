@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { Child } from '../../../scripts/lib/child.mjs';
+import { clockOffsetEnv, forgetSharedClock } from '../../../scripts/lib/clock-offset.mjs';
 import type { Checkout } from './checkout.js';
 
 export interface SaleResponse {
@@ -11,14 +12,20 @@ export interface SaleResponse {
 export class SaleNode extends Child {
   private url = '';
 
-  constructor(checkout: Checkout, env: { REDIS_URL: string; DATABASE_URL: string }) {
+  /** @param clockOffset shifts its wall clock, such as `+30s`. */
+  constructor(
+    checkout: Checkout,
+    env: { REDIS_URL: string; DATABASE_URL: string; NODE_OPTIONS?: string },
+    clockOffset?: string,
+  ) {
     super(process.execPath, [join(checkout.workspace('flash-sale'), 'dist/main.js')], {
-      env: { ...env, PORT: '0', NO_COLOR: '1' },
+      env: { ...env, ...(clockOffset && clockOffsetEnv(clockOffset)), TZ: 'UTC', PORT: '0', NO_COLOR: '1' },
     });
   }
 
   async listening(): Promise<this> {
     const [, port] = await this.printed(/Listening on \S+:(\d+)\s/, 120_000);
+    forgetSharedClock(this.pid);
     this.url = `http://127.0.0.1:${port}`;
     return this;
   }

@@ -78,7 +78,7 @@ export class ScriptClient {
     const keys = [name, `${name}:queue`, `${this.prefix}:fence`];
     const answer: unknown = await this.redis.eval(this.scripts[script], 3, ...keys, ...args);
     if (Array.isArray(answer)) return answer as unknown[];
-    // Later versions say less about a lock that nobody else wants.
+    // The reply is a bare value if nobody else wants the lock.
     return script === 'acquire' ? ['acquired', answer, Number(args[1])] : [answer];
   }
 }

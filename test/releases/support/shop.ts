@@ -4,11 +4,14 @@ import type * as Core from '@nestjs/core';
 import type * as Express from '@nestjs/platform-express';
 import { map } from 'rxjs';
 import type * as Dashboard from 'nestjs-redis-lock/dashboard';
+import { deferred } from '../../support/wait-for.js';
 import { LIBRARY } from './checkout.js';
 import type { Version } from './versions.js';
 
 export interface Shop {
   readonly url: string;
+  /** The handler of `/idempotent-slow`, which waits for `finish`. */
+  readonly slow: { readonly runs: number; finish(): void };
   post(path: string, headers?: Record<string, string>): Promise<Response>;
   close(): Promise<void>;
 }
@@ -23,6 +26,8 @@ export async function startShop({ checkout, library, options, opened }: Version)
     await checkout.import<typeof Common>('@nestjs/common');
   const { NestFactory } = await checkout.import<typeof Core>('@nestjs/core');
   const { CronLocked, FencedHandler, Idempotent, IdempotentHandler, LockDefaults, Locked, LockedHandler } = library;
+  const finished = deferred<void>();
+  const slow = { runs: 0, finish: () => finished.resolve() };
 
   @Controller()
   class Routes {
@@ -68,6 +73,14 @@ export async function startShop({ checkout, library, options, opened }: Version)
       response.json({ by: checkout.name });
     }
 
+    @Post('idempotent-slow')
+    @IdempotentHandler('slow', { wait: '30s' })
+    async idempotentSlow(): Promise<object> {
+      slow.runs++;
+      await finished.promise;
+      return { by: checkout.name };
+    }
+
     @Post('fenced/:id')
     @FencedHandler('stock:<params.id>')
     fenced(): void {}
@@ -86,11 +99,11 @@ export async function startShop({ checkout, library, options, opened }: Version)
     }
   }
 
-  const imports = [library.RedisLockModule.forRoot(options)];
-  if (checkout.entries.has(`${LIBRARY}/dashboard`)) {
-    const { LockDashboardModule } = await checkout.import<typeof Dashboard>(`${LIBRARY}/dashboard`);
-    imports.push(LockDashboardModule.forRoot({ path: 'locks', insecure: true }));
-  }
+  const { LockDashboardModule } = await checkout.import<typeof Dashboard>(`${LIBRARY}/dashboard`);
+  const imports = [
+    library.RedisLockModule.forRoot(options),
+    LockDashboardModule.forRoot({ path: 'locks', insecure: true }),
+  ];
 
   @Module({ imports, controllers: [Routes, Namespaced, Tasks] })
   class ShopModule {}
@@ -107,6 +120,7 @@ export async function startShop({ checkout, library, options, opened }: Version)
   const body = JSON.stringify({ user: 'a:{b} 张', cents: 100 });
   return {
     url,
+    slow,
     post: (path, headers) =>
       fetch(url + path, { method: 'POST', body, headers: { 'content-type': 'application/json', ...headers } }),
     close: () => app.close(),

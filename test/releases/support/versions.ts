@@ -6,7 +6,7 @@ import { startCluster, startNodes } from '../../../scripts/lib/topologies/index.
 import { newRedis, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { LIBRARY, today, type Checkout } from './checkout.js';
-import { describeReleases } from './describe-releases.js';
+import { describeLastRelease } from './last-release.js';
 
 const TOPOLOGIES = {
   'one Redis': async () => {
@@ -51,7 +51,7 @@ export interface Versions {
   readonly queued: (key: string, count?: number) => Promise<unknown>;
 }
 
-/** Runs tests for each release beside today's build, once in each order, on private servers that start each test empty. */
+/** Runs tests for the last release beside today's build, once in each order, on private servers that start each test empty. */
 export function describeBothWays(topology: keyof typeof TOPOLOGIES, tests: (versions: Versions) => void): void {
   let started: { servers: RedisServer[]; options: Library.LockClientOptions } | undefined;
   const servers: Redis[] = [];
@@ -66,7 +66,7 @@ export function describeBothWays(topology: keyof typeof TOPOLOGIES, tests: (vers
     for (const server of started?.servers ?? []) await server.stop();
   });
 
-  describeReleases((release) => {
+  describeLastRelease((release) => {
     const [old, now] = [new Version(release), new Version(today)];
     const queued = (key: string, count = 1): Promise<unknown> =>
       waitFor(
