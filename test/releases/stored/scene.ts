@@ -1,0 +1,48 @@
+// What the capture and the spec have to agree on.
+import { CronJob } from 'cron';
+
+/** As anonymous.mjs sets it. */
+export const HOST = 'web-1';
+
+/** The ticks of the tasks. Nodes are up on Monday and on Wednesday, when the data is captured. */
+export const [MONDAY, TUESDAY, WEDNESDAY, THURSDAY] = [2, 3, 4, 5].map((day) => Date.UTC(2026, 2, day, 2)) as [
+  number,
+  number,
+  number,
+  number,
+];
+
+/** The keys of held locks. Each needs another escape in Redis. */
+export const KEYS = ['order:7', '{user:7}:cart', 'a}b', 'back\\slash', '订单: é🔒'];
+
+/** The results of idempotent calls, by key. */
+export const RESULTS = Object.entries({
+  object: { id: 7, items: ['订单'] },
+  undefined: undefined,
+  null: null,
+  text: '!tooLarge',
+});
+
+export const BUYERS = [1, 2, 2 ** 31 - 1];
+export const CATALOGUE = { items: [{ id: 1, name: '茶 🍵', cents: 450 }] };
+export const PAYMENT = { id: 'p1', orderId: '1', cents: 450 };
+
+/** The job of each task. It runs nothing, so that a task runs only when it's called. */
+export function dailyJob(): CronJob {
+  return CronJob.from({ cronTime: '0 2 * * *', timeZone: 'UTC', onTick: () => {}, start: true, unrefTimeout: true });
+}
+
+const realNow = Date.now;
+
+/** Lets this process's clock go on from `at`, until the returned function is called. */
+export function setClock(at: number): () => void {
+  const offset = at - realNow();
+  Date.now = () => realNow() + offset;
+  return () => void (Date.now = realNow);
+}
+
+/** The `clockOffset` with which another process's clock goes on from `at`. */
+export function clockOffsetTo(at: number): string {
+  const seconds = Math.ceil((at - realNow()) / 1_000);
+  return `${seconds < 0 ? '' : '+'}${seconds}s`;
+}
