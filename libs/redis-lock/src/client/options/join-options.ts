@@ -3,7 +3,7 @@ import type { LockOptions } from './lock-options.js';
 import { resolveLockSettings } from './lock-settings.js';
 
 /** Options for joining a lock: the lease of the process that joins. */
-export type JoinOptions = Pick<LockOptions, 'ttl' | 'renew' | 'maxHold'>;
+export type JoinOptions = Pick<LockOptions, 'ttl' | 'renew' | 'maxHold' | 'watchTransactions'>;
 
 /** @throws LockArgumentError */
 export function resolveJoinSettings(

@@ -5,7 +5,7 @@ import type { AccessOptions } from '../../options/lock-options.js';
 import { throwInvalidOption } from '../../../shared/invalid-option.js';
 
 /** Options of a scheduled task. `wait` defaults to 0, a single attempt to get the lock. */
-export interface TaskOptions extends Omit<AccessOptions, 'signal' | 'reentrant'> {
+export interface TaskOptions extends Omit<AccessOptions, 'signal'> {
   /**
    * Runs a tick that no node started, as long as the tick is younger than this. If several ticks were missed, only the
    * latest runs. Needs a cron schedule.

@@ -1,0 +1,75 @@
+// A timer, a listener or a call without `await` inherits the holder's async context just like an awaited call, but
+// must not run beside the holder. So the context alone lets no call in.
+import { LockBusyError, type LockError } from '../shared/lock.errors.js';
+import { time } from '../shared/time.js';
+import { lockTimeoutError, tooManyWaitersError } from './busy-and-timeout-errors.js';
+import { isAwaitedBy, untilHandlersAttached } from './holding/awaiter.js';
+import type { LockScope } from './holding/lock-scope.js';
+import { labelOf } from './model/key-name.js';
+import { LONG_HOLD_MS } from './model/settings.js';
+import type { LockRequest } from './waiting/request.js';
+
+/** The longest pause between two looks at a call, in ms. Each waiting call adds 1 ms, which bounds their total cost. */
+const MAX_PAUSE_MS = 250;
+
+/**
+ * Resolves with true once a holder awaits the call, which it may also do later. Resolves with false once the holder
+ * has ended or lost its lock.
+ * @param slowWaitMs when a call that still waits logs the remedy, in case its holder awaits it unseen.
+ * @throws what a caller that waits for a busy lock would get.
+ */
+export async function untilAwaitedBy(holder: LockScope, request: LockRequest, slowWaitMs: number): Promise<boolean> {
+  const { key, settings } = request;
+  const { hold } = holder;
+  await untilHandlersAttached();
+  if (mayEnter(holder)) return true;
+  const waiting = (holder.inheritedCalls ??= new Set());
+  const ahead = waiting.size;
+  const createTimeoutError = (waitedMs: number): LockError => {
+    const cause = { text: logRemedy(holder, request), isCertain: true };
+    return lockTimeoutError(request, [], waitedMs, hold.lease.holder, waiting.size, cause);
+  };
+  let timer: NodeJS.Timeout | undefined;
+  let resume: () => void;
+  const wake = (): void => resume();
+  waiting.add(wake);
+  try {
+    for (let pauseMs = 1; holder.running && !hold.checkLoss();) {
+      // Even a single attempt pauses once, so that a loop of them lets the event loop turn.
+      const pause = new Promise<void>((resolve) => (timer = time.setTimeout((resume = resolve), pauseMs)));
+      await request.race(pause, createTimeoutError);
+      if (!holder.running) break;
+      if (mayEnter(holder)) return true;
+      if (settings.waitMs === 0 || ahead >= settings.maxWaiters) {
+        const remedy = logRemedy(holder, request);
+        throw settings.waitMs && settings.maxWaiters
+          ? tooManyWaitersError(key, ahead, settings, hold.lease.holder)
+          : new LockBusyError(key.text, undefined, hold.lease.holder, remedy);
+      }
+      if (request.elapsedMs >= Math.min(slowWaitMs, LONG_HOLD_MS)) logRemedy(holder, request);
+      pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS + waiting.size);
+    }
+    return false;
+  } finally {
+    time.clearTimeout(timer);
+    waiting.delete(wake);
+  }
+}
+
+function mayEnter({ running, isIdle, awaiter }: LockScope): boolean {
+  return running && (isIdle || isAwaitedBy(awaiter));
+}
+
+/** Returns the remedy for the error. It's logged too, because a skip or a 429 doesn't show that text. */
+function logRemedy({ hold, caller, isRetained }: LockScope, { key, settings }: LockRequest): string {
+  const outer = caller?.name ?? 'the holder';
+  const why = isRetained
+    ? `isn't visibly awaited by the transaction that keeps the lock of ${outer}. If it is awaited`
+    : `was started inside the lock of ${outer}, which doesn't visibly await it. If it does, as through RxJS or a callback`;
+  const remedy =
+    `${settings.callerName ?? 'This call'} ${why}, give the call "reentrant: true". If not, it has to wait, and ` +
+    '"reentrant: false" says so.';
+  const once = settings.callerName ?? labelOf(key);
+  hold.owner.warnings.warn('NESTED_CALL_REFUSED', `Lock "${key.text}": ${remedy}`, { once });
+  return remedy;
+}
