@@ -1,12 +1,13 @@
 // A timer, a listener or a call without `await` inherits the holder's async context just like an awaited call, but
 // must not run beside the holder. So the context alone lets no call in.
-import { LockBusyError, type LockError } from '../shared/lock.errors.js';
+import { LockBusyError, LockTimeoutError, type LockError } from '../shared/lock.errors.js';
 import { time } from '../shared/time.js';
 import { lockTimeoutError, tooManyWaitersError } from './busy-and-timeout-errors.js';
 import { isAwaitedBy, untilHandlersAttached } from './holding/awaiter.js';
 import type { LockScope } from './holding/lock-scope.js';
 import { labelOf } from './model/key-name.js';
 import { LONG_HOLD_MS } from './model/settings.js';
+import { deadlockReason, modeOf } from './model/shares.js';
 import type { LockRequest } from './waiting/request.js';
 
 /** The longest pause between two looks at a call, in ms. Each waiting call adds 1 ms, which bounds their total cost. */
@@ -14,7 +15,7 @@ const MAX_PAUSE_MS = 250;
 
 /**
  * Resolves with true once a holder awaits the call, which it may also do later. Resolves with false once the holder
- * has ended or lost its lock.
+ * has ended or lost its lock, or at once if the call can have permits of its own.
  * @param slowWaitMs when a call that still waits logs the remedy, in case its holder awaits it unseen.
  * @throws what a caller that waits for a busy lock would get.
  */
@@ -23,6 +24,7 @@ export async function untilAwaitedBy(holder: LockScope, request: LockRequest, sl
   const { hold } = holder;
   await untilHandlersAttached();
   if (mayEnter(holder)) return true;
+  if (fitsBeside(holder, request)) return false;
   const waiting = (holder.inheritedCalls ??= new Set());
   const ahead = waiting.size;
   const createTimeoutError = (waitedMs: number): LockError => {
@@ -31,15 +33,24 @@ export async function untilAwaitedBy(holder: LockScope, request: LockRequest, sl
   };
   let timer: NodeJS.Timeout | undefined;
   let resume: () => void;
-  const wake = (): void => resume();
+  let pauseMs = 1;
+  const wake = (): void => {
+    time.clearTimeout(timer);
+    pauseMs = 1;
+    resume();
+  };
   waiting.add(wake);
   try {
-    for (let pauseMs = 1; holder.running && !hold.checkLoss();) {
+    while (holder.running && !hold.checkLoss()) {
       // Even a single attempt pauses once, so that a loop of them lets the event loop turn.
       const pause = new Promise<void>((resolve) => (timer = time.setTimeout((resume = resolve), pauseMs)));
       await request.race(pause, createTimeoutError);
       if (!holder.running) break;
-      if (mayEnter(holder)) return true;
+      if (mayEnter(holder)) {
+        // A holder that has started several calls usually awaits them in that order.
+        itemAfter(wake, waiting)?.();
+        return true;
+      }
       if (settings.waitMs === 0 || ahead >= settings.maxWaiters) {
         const remedy = logRemedy(holder, request);
         throw settings.waitMs && settings.maxWaiters
@@ -54,6 +65,26 @@ export async function untilAwaitedBy(holder: LockScope, request: LockRequest, sl
     time.clearTimeout(timer);
     waiting.delete(wake);
   }
+}
+
+/** Whether a semaphore is large enough for both the holder and the call. */
+export function fitsBeside({ hold }: LockScope, { settings }: LockRequest): boolean {
+  return modeOf(hold.share) === 'semaphore' && deadlockReason(hold.share, settings.share) === undefined;
+}
+
+/** Logs the remedy for a call that found no permit of its own: its holder may be waiting for it. */
+export function onRefusedInQueue(holder: LockScope, request: LockRequest, error: unknown): void {
+  const isBusy = error instanceof LockBusyError || error instanceof LockTimeoutError;
+  if (isBusy && holder.running && fitsBeside(holder, request)) logRemedy(holder, request);
+}
+
+function itemAfter<T>(item: T, items: Iterable<T>): T | undefined {
+  let previous: T | undefined;
+  for (const each of items) {
+    if (previous === item) return each;
+    previous = each;
+  }
+  return undefined;
 }
 
 function mayEnter({ running, isIdle, awaiter }: LockScope): boolean {
