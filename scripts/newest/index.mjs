@@ -28,7 +28,7 @@ const FRAMEWORK_SPECS = [
   'nest/schedule/.*processes',
   'schedule-zones',
   'otel/(prometheus|queries)',
-  'transactions/(nesting|postgres)',
+  'transactions/(held-nesting|postgres)',
 ];
 
 // With this flag, Node keeps async contexts on its resources, where the library has to find them.

@@ -13,7 +13,7 @@ const LONG = [
   'simpler-locks',
   'store/agreement/many-runs',
   'store/contract/(breaks|lacks)',
-  'transactions/nesting',
+  'transactions/held-nesting',
   // Failovers, outages, load, and processes that are stopped or killed
   'client/election/processes',
   'client/health/(refusals|sentinel)',

@@ -92,7 +92,7 @@ class Shop {
   }
 }
 
-describeWithRedis('holdLocksUntilCommit', () => {
+describeWithRedis('Locks above and below transaction decorators', () => {
   describeWithMariadb('on MariaDB', () => {
     const fixture = NestFixture.use();
     let mariadb: TestDatabase;
@@ -104,7 +104,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       initializeTransactionalContext({ storageDriver: StorageDriver.ASYNC_LOCAL_STORAGE });
       mariadb = await emptyDatabase();
       dataSource = new DataSource({ type: 'mysql', url: mariadb.url, entities: [Purchase], synchronize: true });
-      await holdLocksUntilCommit(holdLocksUntilCommit(addTransactionalDataSource(dataSource))).initialize();
+      await addTransactionalDataSource(dataSource).initialize();
       const look = async () => lockedAtEnd.add(await fixture.isLocked('order:7'));
       dataSource.subscribers.push({ beforeTransactionCommit: look, beforeTransactionRollback: look });
     }, 120_000);
@@ -165,7 +165,9 @@ describeWithRedis('holdLocksUntilCommit', () => {
       expect(await dataSource.manager.count(Purchase)).toBe(0);
     });
 
-    test('rejects anything but a data source', () => {
+    test('holdLocksUntilCommit returns a data source, also the second time, and rejects anything else', () => {
+      const other = new DataSource({ type: 'mysql' });
+      expect(holdLocksUntilCommit(holdLocksUntilCommit(other))).toBe(other);
       expect(() => holdLocksUntilCommit(dataSource.manager as never)).toThrow(LockArgumentError);
     });
   });

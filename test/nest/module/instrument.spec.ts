@@ -40,10 +40,10 @@ describeWithRedis('With the instrument of @nestjs/observe', () => {
       if (holdsLocks) holdLocksUntilCommit(app.get<DataSource>('alias'));
       await app.get(DataSource).transaction(async (manager) => {
         await locks.run('invoice', async () => addInvoice(manager));
-        expect(await fixture.isLocked('invoice')).toBe(holdsLocks);
+        expect(await fixture.isLocked('invoice')).toBe(true);
       });
       expect(source.subscribers).toHaveLength(1);
-      expect(database.warned()).toEqual(holdsLocks ? [] : ['RELEASED_BEFORE_COMMIT']);
+      expect(database.warned()).toEqual([]);
     });
   });
 

@@ -35,6 +35,13 @@ export function upTo(count: number): number[] {
   return Array.from({ length: count }, (_, index) => index + 1);
 }
 
+const unpatched: unknown = Reflect.get(DataSource.prototype, 'createQueryRunner');
+
+/** Hides a data source from the library's patch of TypeORM, as a bundle does. It's watched only if a provider has it. */
+export function asInBundle(source: DataSource): DataSource {
+  return Object.assign(source, { createQueryRunner: unpatched });
+}
+
 export interface NodeParts {
   holdsLocks?: boolean;
   providers?: Provider[];
@@ -59,7 +66,7 @@ export class DatabaseFixture {
     beforeAll(async () => {
       server = await (type === 'mariadb' ? emptyDatabase() : startPostgres());
       fixture.url = server.url;
-      fixture.admin = await fixture.create({ synchronize: true }).initialize();
+      fixture.admin = await asInBundle(fixture.create({ synchronize: true })).initialize();
       await fixture.admin.query('CREATE TABLE contested (id int PRIMARY KEY)');
     }, 120_000);
     beforeEach(async () => fixture.clear());
@@ -80,7 +87,16 @@ export class DatabaseFixture {
 
   /** A data source that ends with the test. */
   async source(options?: Partial<DataSourceOptions>): Promise<DataSource> {
-    const source = await this.create(options).initialize();
+    return this.open(this.create(options));
+  }
+
+  /** Like {@link source}, but no application finds it on its own. */
+  async hiddenSource(options?: Partial<DataSourceOptions>): Promise<DataSource> {
+    return this.open(asInBundle(this.create(options)));
+  }
+
+  private async open(source: DataSource): Promise<DataSource> {
+    await source.initialize();
     this.nest.closeLater(async () => source.destroy());
     return source;
   }

@@ -33,16 +33,22 @@ const WAYS: [string, Step, Step][] = [
   ['COMMIT in a savepoint', startWithSavepoint, commitInSql],
 ];
 
+const REPEATABLE_READ = {
+  mariadb: 'SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ',
+  postgres: "SET default_transaction_isolation = 'repeatable read'",
+};
+
 /** With a pool of one, the next request gets the connection of the refused transaction. */
 export function describeRefusedCommits(fixture: NestFixture, database: DatabaseFixture): void {
-  const write = async (open: Step, holdsLocks = true) => {
-    const warnings = holdsLocks ? undefined : 'throw';
-    const { source, locks } = await database.node({ holdsLocks, source: { poolSize: 1 }, lock: { warnings } });
+  const write = async (open: Step, readsFirst = false) => {
+    const { source, locks } = await database.node({ source: { poolSize: 1 } });
     const runner = source.createQueryRunner();
     await runner.connect();
+    if (readsFirst) await runner.query(REPEATABLE_READ[source.options.type === 'postgres' ? 'postgres' : 'mariadb']);
     await open(runner);
+    if (readsFirst) await pay(runner.manager, 'undone').then(async () => runner.query('SELECT * FROM payment'));
     const [call] = await Promise.allSettled([locks.run('invoice', async () => addInvoice(runner.manager))]);
-    expect(call.status).toBe(holdsLocks ? 'fulfilled' : 'rejected');
+    expect(call.status).toBe(readsFirst ? 'rejected' : 'fulfilled');
     const expectStored = async (numbers: number[]): Promise<void> => {
       await pay(source.manager, 'next');
       expect(await database.payments()).toEqual(['next']);
@@ -67,9 +73,9 @@ export function describeRefusedCommits(fixture: NestFixture, database: DatabaseF
       await expectStored([]);
     });
 
-    test("is rolled back after a warning that is set to 'throw', on a data source that is only watched", async () => {
-      const { runner, expectStored } = await write(open, false);
-      expect(await rejection(finish(runner))).toMatchObject({ warning: 'RELEASED_BEFORE_COMMIT' });
+    test('is rolled back after a write that followed a stale read', async () => {
+      const { runner, expectStored } = await write(open, true);
+      expect(await rejection(finish(runner))).toMatchObject({ reason: 'staleRead' });
       await expectStored([]);
     });
   });

@@ -1,0 +1,28 @@
+import { Injectable } from '@nestjs/common';
+import { Locked } from 'nestjs-redis-lock';
+import type { EntityManager } from 'typeorm';
+import { addInvoice, nextNumber } from './database.js';
+
+@Injectable()
+export class Invoices {
+  @Locked('invoice')
+  async add(manager: EntityManager): Promise<void> {
+    await addInvoice(manager);
+  }
+
+  @Locked('invoice')
+  async send(manager: EntityManager, ...statements: string[]): Promise<void> {
+    for (const sql of statements) await manager.query(sql);
+  }
+
+  @Locked('invoice')
+  async beforeInsert({ manager, entity }: { manager: EntityManager; entity: { number: number } }): Promise<void> {
+    entity.number = await nextNumber(manager);
+  }
+}
+
+export const EARLIER_READ = 'SELECT * FROM payment';
+export const READ = 'SELECT * FROM invoice';
+export const WRITE = 'UPDATE invoice SET number = 1';
+
+export const STALE_READ = { code: 'LOCK_TRANSACTION', reason: 'staleRead', key: 'invoice', httpStatus: 500 };

@@ -1,0 +1,51 @@
+import { describe, expect, test } from '@jest/globals';
+import type { EntityManager } from 'typeorm';
+import type { NestFixture } from '../../nest/support/nest-fixture.js';
+import { nextNumber, pay, upTo, type DatabaseFixture } from './database.js';
+import { Invoices } from './invoices.js';
+import { EACH_OPENER, isGuessed, rolledBack } from './openers.js';
+
+/** What holds on every database, with default options. */
+export function describeKeptLocks(fixture: NestFixture, database: DatabaseFixture): void {
+  const node = async () => database.node({ providers: [Invoices], source: { multipleStatements: true } });
+
+  describe.each(EACH_OPENER)('a lock inside %s', (name, open) => {
+    test('lasts until the commit, and later calls re-enter it', async () => {
+      const nodes = [await node(), await node()];
+      await Promise.all(
+        upTo(8).map(async (call) => {
+          const { app, source } = nodes[call % 2]!;
+          return open(source, async (manager) => {
+            await app.get(Invoices).add(manager);
+            expect(await fixture.isLocked('invoice')).toBe(true);
+            await app.get(Invoices).add(manager);
+          });
+        }),
+      );
+      expect(await database.numbers()).toEqual(upTo(16));
+      expect(database.warned()).toEqual(isGuessed(name) ? nodes.map(() => 'TRANSACTION_GUESSED') : []);
+      await fixture.expectNothingLocked();
+    });
+
+    test('under which it has only read lasts until the rollback', async () => {
+      const { source, locks } = await node();
+      const read = async (manager: EntityManager) => {
+        await locks.run('invoice', async () => nextNumber(manager));
+        expect(await fixture.lockedKeys()).toEqual(['invoice']);
+      };
+      await rolledBack(async (work) => open(source, work), read);
+      expect(await fixture.lockedKeys()).toEqual([]);
+    });
+  });
+
+  test('BEGIN and COMMIT in one text leave no transaction that keeps a lock or drops a result', async () => {
+    const { source, locks } = await node();
+    const runner = source.createQueryRunner();
+    await runner.connect();
+    await runner.query('BEGIN; DELETE FROM invoice; COMMIT');
+    await locks.idempotent('payment', async () => pay(runner.manager, 'first'));
+    const isLocked = await locks.isLocked('payment');
+    await runner.release();
+    expect([isLocked, await locks.idempotent('payment', () => 'again')]).toEqual([false, 'first']);
+  });
+}
