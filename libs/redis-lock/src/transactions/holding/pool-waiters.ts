@@ -2,8 +2,8 @@ import type { TimeoutCause } from '../../shared/holder-messages.js';
 import type { Warnings } from '../../shared/warnings.js';
 import { MultiMap } from '../../shared/multi-map.js';
 import { labelOf, type KeyName } from '../../engine/model/key-name.js';
-import type { Database, Transaction } from '../holding/transaction.js';
-import { LOCK_FIRST } from '../holding/warnings.js';
+import type { Database, Transaction } from './transaction.js';
+import { LOCK_FIRST } from './warnings.js';
 import type { RetainerRequest } from '../../engine/holding/retainer.js';
 
 /** The callers that wait inside a database transaction. Each holds a connection, which the lock's holder may need. */
