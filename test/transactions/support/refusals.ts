@@ -46,7 +46,10 @@ export function describeRefusedCommits(fixture: NestFixture, database: DatabaseF
     await runner.connect();
     if (readsFirst) await runner.query(REPEATABLE_READ[source.options.type === 'postgres' ? 'postgres' : 'mariadb']);
     await open(runner);
-    if (readsFirst) await pay(runner.manager, 'undone').then(async () => runner.query('SELECT * FROM payment'));
+    if (readsFirst) {
+      await pay(runner.manager, 'undone');
+      await runner.query('SELECT * FROM payment');
+    }
     const [call] = await Promise.allSettled([locks.run('invoice', async () => addInvoice(runner.manager))]);
     expect(call.status).toBe(readsFirst ? 'rejected' : 'fulfilled');
     const expectStored = async (numbers: number[]): Promise<void> => {
