@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { CheckoutCopy } from '../lib/checkout-copy.mjs';
 import { lineOf } from '../lib/counts.mjs';
 
-const PEERS = /^(@nestjs\/.+|@opentelemetry\/.+|bullmq|cron|ioredis|typeorm)$/;
+const PEERS =
+  /^(@nestjs(-cls)?\/.+|@opentelemetry\/.+|bullmq|cron|drizzle-orm|ioredis|nestjs-cls|typeorm(-transactional)?)$/;
 
 // The long specs of those packages, and of the undocumented members that docs/architecture.md lists.
 const CONNECTION_SPECS = [

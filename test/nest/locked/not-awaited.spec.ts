@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { Injectable } from '@nestjs/common';
+import { Controller, Injectable, Post } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
-import { LockArgumentError, Locked } from 'nestjs-redis-lock';
+import { LockArgumentError, Locked, LockedHandler } from 'nestjs-redis-lock';
 import { BehaviorSubject, firstValueFrom, Observable } from 'rxjs';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';
@@ -17,7 +17,7 @@ class Accounts {
     return id;
   }
 
-  @Locked('account:<0>')
+  @Locked('account:<0>', { reentrant: true })
   async bonus(_id: number | string, work: Work) {
     await work();
   }
@@ -34,9 +34,25 @@ class Accounts {
     return id;
   }
 
-  @Locked('account:7')
+  @Locked('account:<0>', { wait: 0, onBusy: 'skip' })
+  async audit(id: number): Promise<number | undefined> {
+    return id;
+  }
+
+  @Locked('account:7', { reentrant: true })
   watch(depth: number): Observable<number> {
     return depth === 0 ? new BehaviorSubject(1) : this.watch(depth - 1);
+  }
+}
+
+@Controller()
+class Deposits {
+  work: Work = () => undefined;
+
+  @Post('deposits')
+  @LockedHandler('account:7')
+  async deposit() {
+    return await this.work();
   }
 }
 
@@ -63,15 +79,46 @@ describeWithRedis('Un-awaited work inside a lock', () => {
     expect(() => locks.detached(emitted as never)).toThrow(LockArgumentError);
   });
 
-  test('causes one warning for all keys if a listener re-enters', async () => {
-    const { accounts, events } = await start();
-    for (const id of [7, 8]) await accounts.deposit(id, async () => events.emitAsync('deposit', id, () => undefined));
+  test.each(['@Locked', '@LockedHandler'])('waits for the lock of %s if it is a listener or a timer', async (holder) => {
+    const imports = [EventEmitterModule.forRoot()];
+    const server = await fixture.server({ imports, providers: [Accounts], controllers: [Deposits] });
+    const [accounts, heard] = [server.app.get(Accounts), deferred()];
+    let [balance, runs] = [0, 0];
+    const listen = () => {
+      balance++;
+      if (++runs === 2) heard.resolve();
+    };
+    const work = async () => {
+      const read = balance;
+      server.app.get(EventEmitter2).emit('deposit', 7, listen);
+      await new Promise((resolve) => setTimeout(() => (void accounts.deposit(7, listen), resolve(undefined))));
+      await fixture.redis.ping();
+      // An awaited call gets in, ahead of both.
+      expect(await accounts.audit(7)).toBe(7);
+      balance = read + 100;
+    };
+    server.app.get(Deposits).work = work;
+    await (holder === '@Locked' ? accounts.deposit(7, work) : server.post('/deposits'));
+    await heard.promise;
+    expect(balance).toBe(102);
+    expect(fixture.logs.of('warn')).toEqual([]);
+  });
+
+  test('causes one warning for all keys if it is skipped', async () => {
+    const { accounts } = await start();
+    for (const id of [7, 8]) {
+      const audited = deferred<unknown>();
+      await accounts.deposit(id, async () => {
+        void accounts.audit(id).then((result) => audited.resolve(result));
+        expect(await audited.promise).toBeUndefined();
+      });
+    }
     expect(fixture.logs.of('warn')).toEqual([
-      expect.stringMatching(/listener Accounts\.listener re-entered the lock of Accounts\.deposit.*reentrant: false/u),
+      expect.stringMatching(/Accounts\.audit was started inside the lock of Accounts\.deposit.*"reentrant: true"/u),
     ]);
   });
 
-  test('causes one warning for all keys if a nested call outlives its parent', async () => {
+  test('causes one warning for all keys if a call with reentrant: true outlives its parent', async () => {
     const { accounts } = await start();
     for (const id of [7, 8]) {
       const end = deferred();
@@ -103,10 +150,10 @@ describeWithRedis('Un-awaited work inside a lock', () => {
     expect(fixture.logs.of('warn')).toEqual([expect.stringContaining('Accounts.bonus')]);
   });
 
-  test('is not reported for awaited calls, explicitly re-entrant listeners or nested Observables', async () => {
+  test('is not reported for awaited calls, awaited listeners or nested Observables', async () => {
     const { accounts, events } = await start();
     await accounts.deposit(7, async () => Promise.all([accounts.bonus(7, () => 1), events.emitAsync('awaited', 7)]));
-    await events.emitAsync('deposit', 7, () => undefined);
+    await accounts.deposit(7, async () => events.emitAsync('deposit', 7, () => undefined));
     await firstValueFrom(accounts.watch(2));
     await fixture.expectNothingLocked();
     expect(fixture.logs.of('warn')).toEqual([]);

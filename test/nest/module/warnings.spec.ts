@@ -97,7 +97,7 @@ class Accounts {
   @Locked('account')
   async listener(): Promise<void> {}
 
-  @Locked('account')
+  @Locked('account', { reentrant: true })
   watch(depth: number): Observable<number> {
     return depth === 0 ? new BehaviorSubject(1) : this.watch(depth - 1).pipe(take(1));
   }
@@ -181,12 +181,10 @@ describeWithRedis('Warnings in a Nest application', () => {
     expect(late).toEqual(early);
   });
 
-  test('LISTENER_REENTERED fails the call that emitted the event, each time', async () => {
+  test('a listener that its emitter awaits causes no warning', async () => {
     const app = await fixture.module({ lock, imports: [EventEmitterModule.forRoot()], providers: [Accounts] });
-    const deposit = async (): Promise<unknown> =>
-      rejection(app.get(Accounts).deposit(async () => app.get(EventEmitter2).emitAsync('deposit')));
-    expect([await deposit(), await deposit()]).toMatchObject(Array(2).fill({ warning: 'LISTENER_REENTERED' }));
-    expect(fixture.logs.of('warn')).toHaveLength(1);
+    await app.get(Accounts).deposit(async () => app.get(EventEmitter2).emitAsync('deposit'));
+    expect([...fixture.logs.of('warn'), ...fixture.logs.of('error')]).toEqual([]);
     await fixture.expectNothingLocked();
   });
 

@@ -11,7 +11,7 @@ for (const name of [
   jest.doMock(`@nestjs/${name}`, () => loaded);
 }
 
-export const { ClsModule } = await import('nestjs-cls');
+export const { ClsModule, ClsServiceManager } = await import('nestjs-cls');
 export const { ClsPluginTransactional, Propagation, Transactional, TransactionHost } =
   await import('@nestjs-cls/transactional');
 export const { TransactionalAdapterDrizzleOrm } = await import('@nestjs-cls/transactional-adapter-drizzle-orm');

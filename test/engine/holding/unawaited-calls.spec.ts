@@ -1,0 +1,252 @@
+import { AsyncResource } from 'node:async_hooks';
+import { EventEmitter, getEventListeners } from 'node:events';
+import { describe, expect, test } from '@jest/globals';
+import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock/core';
+import { rejection } from '../../support/outcomes.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
+import { deferred } from '../../support/wait-for.js';
+
+type Call = () => Promise<unknown>;
+
+// The fixture fails each test that leaves a timer behind.
+const fixture = VirtualFixture.use();
+
+const HINT = /doesn't visibly await it\. If it does, .*"reentrant: true"\. If not, .*"reentrant: false"/u;
+const LOGGED_HINT = expect.stringMatching(new RegExp(`^(?=.*NESTED_CALL_REFUSED).*${HINT.source}`, 'su'));
+
+/** Holds a lock for `ms`, and starts calls inside it. Resolves with how and when each ended. */
+async function beside(client: LockClient, ms: number, calls: (lock: LockHandle) => Promise<unknown>[], key = 'order') {
+  let endings: Promise<{ outcome: unknown; ms: number }>[] = [];
+  const holder = client.run(key, async (lock) => {
+    const started = fixture.now;
+    const ended = (outcome: unknown) => ({ outcome, ms: fixture.now - started });
+    endings = calls(lock).map(async (call) => call.then(ended, ended));
+    await fixture.sleep(ms);
+  });
+  // A test may take the lock away.
+  await holder.catch((error: unknown) => expect(error).toMatchObject({ code: 'LOCK_LOST' }));
+  return Promise.all(endings);
+}
+
+/** A real timer passes on the async context, and a virtual one doesn't. */
+const later = (callback: () => void): void => void setTimeout(AsyncResource.bind(callback), 5);
+
+/** Within 5 ms. */
+const at = (ms: number): unknown => expect.closeTo(ms, -1);
+
+describe('A call that its holder does not await', () => {
+  const STARTS: Record<string, (call: Call) => void> = {
+    'a timer': (call) => later(() => void call()),
+    'a listener': (call) => void new EventEmitter().on('paid', () => void call()).emit('paid'),
+    // oxlint-disable-next-line typescript/no-misused-promises -- the mistake under test
+    'forEach(async)': (call) => [1].forEach(async () => await call()),
+    'a missing await': (call) => void call(),
+    'a loose then': (call) => void fixture.sleep(5).then(call),
+  };
+  const CALLS: Record<string, (client: LockClient, work: Call) => Promise<unknown>> = {
+    run: async (client, work) => client.run('order', work),
+    acquire: async (client, work) => {
+      await using _ = await client.acquire('order');
+      await work();
+    },
+    'a list of keys': async (client, work) => client.run(['cart', 'order'], work),
+    coalesce: async (client, work) => client.run('order', work, { coalesce: 'running' }),
+  };
+
+  describe.each(Object.entries(CALLS))('with %s', (_, call) => {
+    test.each(Object.entries(STARTS))('loses no update when %s starts it', async (_name, start) => {
+      const client = fixture.client();
+      const done = deferred<unknown>();
+      let balance = 0;
+      await client.run('order', async () => {
+        const read = balance;
+        start(async () => done.resolve(await call(client, async () => balance++)));
+        await fixture.sleep(100);
+        balance = read + 100;
+      });
+      await done.promise;
+      expect({ balance, warnings: fixture.warnings }).toEqual({ balance: 101, warnings: [] });
+      await fixture.expectNothingLeft();
+    });
+  });
+
+  test('has none of its other keys while it waits, so that its holder can take them', async () => {
+    const client = fixture.client();
+    let call: Promise<unknown> | undefined;
+    await client.run('order', async () => {
+      call = client.run(['cart', 'order'], () => 'ran');
+      await fixture.sleep(100);
+      expect(await client.run('cart', () => 'free', { wait: 0 })).toBe('free');
+    });
+    expect(await call).toBe('ran');
+  });
+
+  test('runs beside its holder with reentrant: true', async () => {
+    const client = fixture.client();
+    const endings = await beside(client, 100, () => [client.run('order', () => 'ran', { reentrant: true })]);
+    expect(endings).toEqual([{ outcome: 'ran', ms: 0 }]);
+  });
+
+  test.each([undefined, false])('finds the result of its idempotent holder with reentrant: %s', async (reentrant) => {
+    const client = fixture.client();
+    let repeat: Promise<unknown> | undefined;
+    const first = await client.idempotent('pay', async () => {
+      repeat = client.idempotent('pay', () => 'second receipt', { reentrant });
+      await fixture.sleep(100);
+      return 'first receipt';
+    });
+    expect([first, await repeat]).toEqual(['first receipt', 'first receipt']);
+  });
+
+  test.each([
+    [Infinity, 60_000],
+    [2_000, 2_000],
+  ])('outwaits a long holder with wait: Infinity; slowWait: %d logs one hint after %d ms', async (slowWait, hintMs) => {
+    const client = fixture.client({ slowWait, warnings: { LONG_HOLD: 'off' } });
+    const hints = (): string[] => fixture.warnings.filter((line) => line.includes('NESTED_CALL_REFUSED'));
+    const endings = await beside(client, 300_000, () => [
+      ...[1, 2].map(async () => client.run('order', () => 'ran', { wait: Infinity })),
+      fixture.sleep(hintMs - 10).then(hints),
+      fixture.sleep(hintMs + 300).then(hints),
+    ]);
+    expect(endings.map(({ outcome }) => outcome)).toEqual(['ran', 'ran', [], [LOGGED_HINT]]);
+    expect(endings[0]?.ms).toEqual(at(300_000));
+    expect(hints()).toHaveLength(1);
+  });
+
+  test.each<[LockOptions, string, number]>([
+    [{ wait: 0 }, 'LOCK_BUSY', 0],
+    [{ maxWaiters: 0 }, 'LOCK_BUSY', 0],
+    [{ wait: 500 }, 'LOCK_TIMEOUT', 500],
+  ])('is refused with %j, and the remedy is in each error and once in the log', async (options, code, ms) => {
+    const client = fixture.client();
+    for (const key of ['order:1', 'order:2']) {
+      const endings = await beside(client, 1_000, () => [client.run(key, () => 'ran', options)], key);
+      expect(endings).toMatchObject([{ outcome: { code, message: expect.stringMatching(HINT) }, ms: at(ms) }]);
+    }
+    expect(fixture.warnings).toEqual([LOGGED_HINT]);
+  });
+
+  test('logs the remedy if its refusal is no error', async () => {
+    const client = fixture.client();
+    const endings = await beside(client, 100, () => [client.tryRun('order', () => 'ran')]);
+    expect(endings).toMatchObject([{ outcome: { ran: false, reason: 'busy' } }]);
+    expect(fixture.warnings).toEqual([LOGGED_HINT]);
+  });
+
+  test('counts for maxWaiters, until it gives up', async () => {
+    const client = fixture.client();
+    const call = async (wait: number) => client.run('order', () => 'ran', { maxWaiters: 2, wait });
+    const endings = await beside(client, 1_000, () => [
+      ...[5_000, 100, 5_000].map(call),
+      fixture.sleep(200).then(async () => call(5_000)),
+    ]);
+    expect(endings).toMatchObject([
+      { outcome: 'ran' },
+      { outcome: { code: 'LOCK_TIMEOUT' } },
+      { outcome: { code: 'LOCK_BUSY', message: expect.stringContaining('"maxWaiters" is 2') }, ms: at(0) },
+      { outcome: 'ran' },
+    ]);
+  });
+
+  test.each([
+    ['one key', 'order'],
+    ['a list of keys', ['cart', 'order']],
+  ])('for %s stops with its signal, and leaves no listener on it', async (_, key) => {
+    const client = fixture.client();
+    const signals = [AbortSignal.timeout(400), new AbortController().signal];
+    const endings = await beside(client, 1_000, () =>
+      signals.map(async (signal) => client.run(key, () => 'ran', { signal })),
+    );
+    expect(endings).toMatchObject([
+      { outcome: { code: 'LOCK_ABORTED' }, ms: at(400) },
+      { outcome: 'ran', ms: at(1_000) },
+    ]);
+    expect(signals.flatMap((signal) => getEventListeners(signal, 'abort'))).toEqual([]);
+    expect(fixture.warnings).toEqual([]);
+  });
+
+  test('acquires a new lock once its holder has lost the old one', async () => {
+    const client = fixture.client();
+    const [call] = await beside(client, 5_000, (outer) => [
+      client.run('order', (lock) => lock.fencingToken > outer.fencingToken),
+      fixture.sleep(1_000).then(async () => {
+        await fixture.redis.del(fixture.redisKey('order'));
+        await outer.extend();
+      }),
+    ]);
+    expect(call?.outcome).toBe(true);
+    expect(call?.ms).toBeGreaterThan(1_000);
+    expect(call?.ms).toBeLessThan(1_260);
+  });
+
+  test.each([
+    ['its holder', 10_000, 1_000],
+    ['the drain', 200, 600],
+  ])('is refused in a shutdown when %s has ended, and does not delay it', async (_, drain, ms) => {
+    const client = fixture.client({ shutdown: { drain } });
+    const closed = fixture.sleep(400).then(async () => (await client.close(), fixture.now));
+    const endings = await beside(client, 1_000, () => [client.run('order', () => 'ran', { wait: Infinity })]);
+    expect(endings).toMatchObject([{ outcome: { code: 'LOCK_SHUTDOWN' }, ms: at(ms) }]);
+    expect(await closed).toEqual(at(ms));
+  });
+});
+
+describe('A call that its holder awaits only later', () => {
+  test.each([
+    [20, 20],
+    [3_000, 255],
+  ])('re-enters when that happens after %d ms, at most %d ms late', async (afterMs, lateMs) => {
+    const client = fixture.client();
+    await client.run('order', async (outer) => {
+      const started = fixture.now;
+      const call = client.run('order', (lock) => ({ token: lock.fencingToken, ms: fixture.now - started }));
+      await fixture.sleep(afterMs);
+      const { token, ms } = await call;
+      expect(token).toBe(outer.fencingToken);
+      expect(ms).toBeGreaterThanOrEqual(afterMs);
+      expect(ms).toBeLessThan(afterMs + lateMs);
+    });
+    expect(fixture.warnings).toEqual([]);
+  });
+});
+
+describe('A call whose await a callback hides', () => {
+  const hidden = async (call: Call): Promise<unknown> =>
+    new Promise((resolve, reject) => later(() => void call().then((value) => resolve(value), reject)));
+
+  test('re-enters only with reentrant: true', async () => {
+    const client = fixture.client();
+    const nest = async (reentrant?: boolean) =>
+      client.run('order', async () => hidden(async () => client.run('order', () => 'ran', { reentrant })));
+    expect(await rejection(nest())).toMatchObject({ code: 'LOCK_TIMEOUT', message: expect.stringMatching(HINT) });
+    expect(await nest(true)).toBe('ran');
+  });
+
+  test.each([
+    [undefined, hidden, undefined],
+    [true, hidden, 'ran'],
+    [undefined, async (call: Call) => call(), 'ran'],
+    [false, async (call: Call) => call(), undefined],
+  ])('follows the same rules if it is a task (reentrant: %s, case %#)', async (reentrant, through, result) => {
+    const client = fixture.client();
+    const task = client.guard('report', async () => 'ran', { reentrant });
+    expect(await client.run('scheduler:report', async () => through(task))).toBe(result);
+  });
+});
+
+test('Looking for an await ignores and restores how the application formats stack traces', async () => {
+  const client = fixture.client();
+  const settings = () => ({
+    prepareStackTrace: Reflect.get(Error, 'prepareStackTrace') as unknown,
+    stackTraceLimit: Error.stackTraceLimit,
+  });
+  const [before, own] = [settings(), { prepareStackTrace: () => 'formatted', stackTraceLimit: 0 }];
+  Object.assign(Error, own);
+  try {
+    expect(await client.run('order', async () => client.run('order', settings))).toEqual(own);
+    expect(await beside(client, 100, () => [client.run('order', settings)])).toEqual([{ outcome: own, ms: at(100) }]);
+  } finally {
+    Object.assign(Error, before);
+  }
+});
