@@ -32,7 +32,6 @@ describe('The public surface', () => {
       maxHold: Infinity,
       maxWaiters: Infinity,
       fair: false,
-      reentrant: true,
       onLost: 'throw',
       release: 'await',
       commandTimeout: 1_000,

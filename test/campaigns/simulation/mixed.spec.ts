@@ -240,7 +240,7 @@ const BEYOND_LIMITS: [
   ],
   [
     'calls a held lock lost when it is re-entered',
-    'await this.adjustLease(hold, request);',
+    'await this.adjustLease(hold, request, isOnlyKept(parent));',
     "throw Object.assign(new LockArgumentError('not lost', ''), { code: 'LOCK_LOST' });",
     /gets .* not lost/,
     1,

@@ -104,13 +104,10 @@ describe('A caller that waits for one lock while it holds another', () => {
       async (client) =>
         client.run('a', async () => {
           const open = deferred();
-          const beside = client.run('a', async () => open.promise);
-          try {
-            await client.run('a', () => 1, BRIEFLY);
-          } finally {
-            open.resolve();
-            await beside;
-          }
+          await Promise.all([
+            client.run('a', async () => open.promise),
+            client.run('a', () => 1, BRIEFLY).finally(() => open.resolve()),
+          ]);
         }),
     ],
   ])('gets no hint about other locks if it %s', async (_, work) => {

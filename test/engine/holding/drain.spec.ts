@@ -28,13 +28,14 @@ describe('A nested call that gets its lock with the last release of a drain', ()
   });
 });
 
-describe('A chain of nested calls, each of which starts the next,', () => {
+describe('A chain of calls with reentrant: true, each of which starts the next,', () => {
   const STEPS = 100;
   afterEach(() => void jest.useRealTimers());
 
   /** Closes a client during the first step, and returns how many steps began: ten of 100 ms outlast the drain. */
   async function closeDuringChain(work: () => Promise<unknown>): Promise<number> {
-    const client = createLockClient({ store: 'memory', logger: { warn: () => undefined }, shutdown: { drain: 950 } });
+    const logger = { warn: () => undefined };
+    const client = createLockClient({ store: 'memory', logger, shutdown: { drain: 950 }, reentrant: true });
     let steps = 0;
     await new Promise((resolve) => {
       const step = async (): Promise<void> =>

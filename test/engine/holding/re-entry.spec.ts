@@ -172,11 +172,12 @@ describeWithRedis('Re-entry', () => {
     const client = fixture.client();
     const first = deferred();
     await client.run('order', async () => {
-      const running = client.run('order', async () => first.promise);
-      const error = await rejection(client.run('order', () => 'never', { wait: 0 }));
+      const [, error] = await Promise.all([
+        client.run('order', async () => first.promise),
+        rejection(client.run('order', () => 'never', { wait: 0 })).finally(() => first.resolve()),
+      ]);
       expect(error).toBeInstanceOf(LockBusyError);
-      first.resolve();
-      await running;
+      expect(fixture.warnings).toEqual([]);
     });
     await fixture.expectNothingLeft();
   });

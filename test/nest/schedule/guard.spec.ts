@@ -156,11 +156,7 @@ describeWithRedis('guard', () => {
       (locks) => locks.guard('x', () => 1, { permits: 2 } as object),
       /"permits" does not apply to scheduled tasks/,
     ],
-    [
-      'reentrant',
-      (locks) => locks.guard('x', () => 1, { reentrant: false } as object),
-      /"reentrant" does not apply to/,
-    ],
+    ['a bad reentrant', (locks) => locks.guard('x', () => 1, { reentrant: 'maybe' } as object), /"reentrant" must be/],
   ])('throws before sending any command, for %s', (_what, make, message) => {
     expect(() => make(fixture.client())).toThrow(message);
   });
