@@ -40,6 +40,7 @@ describe('The public surface', () => {
       backoff: { initial: 50, max: 1_000 },
       slowWait: 1_000,
       watchdog: 'main',
+      watchTransactions: true,
       maxBlocked: 60_000,
       debug: false,
       replicas: false,

@@ -41,8 +41,8 @@ describeWithRedis('Re-entry: nested calls that are not awaited', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a child that enters before the parent ends keeps the lock until it ends too', async () => {
-    const client = fixture.client();
+  test('with reentrant: true, a child that enters before the parent ends keeps the lock until it ends too', async () => {
+    const client = fixture.client({ reentrant: true });
     const [entered, finish] = [deferred(), deferred()];
     let child: Promise<number> | undefined;
     const parent = await client.run('order', async (lock) => {
@@ -62,8 +62,8 @@ describeWithRedis('Re-entry: nested calls that are not awaited', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a child that waits for its turn inside a lock that ends meanwhile acquires it again', async () => {
-    const client = fixture.client();
+  test('with reentrant: true, a child that still waits for its turn when the lock ends acquires it again', async () => {
+    const client = fixture.client({ reentrant: true });
     const [entered, finish] = [deferred(), deferred()];
     const children: Promise<number>[] = [];
     const parent = await client.run('order', async (lock) => {

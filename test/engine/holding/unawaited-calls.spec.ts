@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { EventEmitter, getEventListeners } from 'node:events';
 import { describe, expect, test } from '@jest/globals';
-import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock/core';
+import { LockLostError, type LockClient, type LockHandle, type LockOptions } from 'nestjs-redis-lock/core';
 import { rejection } from '../../support/outcomes.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { deferred } from '../../support/wait-for.js';
@@ -24,7 +24,9 @@ async function beside(client: LockClient, ms: number, calls: (lock: LockHandle) 
     await fixture.sleep(ms);
   });
   // A test may take the lock away.
-  await holder.catch((error: unknown) => expect(error).toMatchObject({ code: 'LOCK_LOST' }));
+  await holder.catch((error: unknown) => {
+    if (!(error instanceof LockLostError)) throw error;
+  });
   return Promise.all(endings);
 }
 
@@ -39,7 +41,7 @@ describe('A call that its holder does not await', () => {
     'a timer': (call) => later(() => void call()),
     'a listener': (call) => void new EventEmitter().on('paid', () => void call()).emit('paid'),
     // oxlint-disable-next-line typescript/no-misused-promises -- the mistake under test
-    'forEach(async)': (call) => [1].forEach(async () => await call()),
+    'forEach(async)': (call) => [1].forEach(async () => void (await call())),
     'a missing await': (call) => void call(),
     'a loose then': (call) => void fixture.sleep(5).then(call),
   };

@@ -79,30 +79,33 @@ describeWithRedis('Un-awaited work inside a lock', () => {
     expect(() => locks.detached(emitted as never)).toThrow(LockArgumentError);
   });
 
-  test.each(['@Locked', '@LockedHandler'])('waits for the lock of %s if it is a listener or a timer', async (holder) => {
-    const imports = [EventEmitterModule.forRoot()];
-    const server = await fixture.server({ imports, providers: [Accounts], controllers: [Deposits] });
-    const [accounts, heard] = [server.app.get(Accounts), deferred()];
-    let [balance, runs] = [0, 0];
-    const listen = () => {
-      balance++;
-      if (++runs === 2) heard.resolve();
-    };
-    const work = async () => {
-      const read = balance;
-      server.app.get(EventEmitter2).emit('deposit', 7, listen);
-      await new Promise((resolve) => setTimeout(() => (void accounts.deposit(7, listen), resolve(undefined))));
-      await fixture.redis.ping();
-      // An awaited call gets in, ahead of both.
-      expect(await accounts.audit(7)).toBe(7);
-      balance = read + 100;
-    };
-    server.app.get(Deposits).work = work;
-    await (holder === '@Locked' ? accounts.deposit(7, work) : server.post('/deposits'));
-    await heard.promise;
-    expect(balance).toBe(102);
-    expect(fixture.logs.of('warn')).toEqual([]);
-  });
+  test.each(['@Locked', '@LockedHandler'])(
+    'waits for the lock of %s if it is a listener or a timer',
+    async (holder) => {
+      const imports = [EventEmitterModule.forRoot()];
+      const server = await fixture.server({ imports, providers: [Accounts], controllers: [Deposits] });
+      const [accounts, heard] = [server.app.get(Accounts), deferred()];
+      let [balance, runs] = [0, 0];
+      const listen = () => {
+        balance++;
+        if (++runs === 2) heard.resolve();
+      };
+      const work = async () => {
+        const read = balance;
+        server.app.get(EventEmitter2).emit('deposit', 7, listen);
+        await new Promise((resolve) => setTimeout(() => (void accounts.deposit(7, listen), resolve(undefined))));
+        await fixture.redis.ping();
+        // An awaited call gets in, ahead of both.
+        expect(await accounts.audit(7)).toBe(7);
+        balance = read + 100;
+      };
+      server.app.get(Deposits).work = work;
+      await (holder === '@Locked' ? accounts.deposit(7, work) : server.post('/deposits'));
+      await heard.promise;
+      expect(balance).toBe(102);
+      expect(fixture.logs.of('warn')).toEqual([]);
+    },
+  );
 
   test('causes one warning for all keys if it is skipped', async () => {
     const { accounts } = await start();

@@ -62,13 +62,17 @@ class RunHandler {
   }
 }
 
-async function drain(items: AsyncIterable<unknown>): Promise<void> {
-  for await (const _ of items);
+async function drain(items: AsyncIterable<unknown>): Promise<unknown[]> {
+  const all = [];
+  for await (const item of items) all.push(item);
+  return all;
 }
 
 async function descend(levels: number, call: Call): Promise<void> {
   await (levels === 0 ? call() : descend(levels - 1, call));
 }
+
+const pending = async (): Promise<never> => new Promise(() => undefined);
 
 const FORMS: Record<string, Between> = {
   await: async (call) => void (await call()),
@@ -79,10 +83,10 @@ const FORMS: Record<string, Between> = {
       .then(call)
       .catch((error: Error) => Promise.reject(error))
       .finally(() => undefined),
-  'Promise.all': async (call) => Promise.all([call()]),
+  'Promise.all': async (call) => Promise.all([call(), Promise.resolve()]),
   'Promise.allSettled': async (call) => Promise.allSettled([call()]),
-  'Promise.any': async (call) => Promise.any([call()]),
-  'Promise.race': async (call) => Promise.race([call()]),
+  'Promise.any': async (call) => Promise.any([call(), pending()]),
+  'Promise.race': async (call) => Promise.race([call(), pending()]),
   'an async generator': async (call) =>
     drain(
       (async function* () {
