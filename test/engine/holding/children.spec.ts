@@ -1,8 +1,9 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { untilQueued } from '../../support/queue.js';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';
+import { MemoryFixture } from '../../support/memory-fixture.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 
 describeWithRedis('Re-entry: nested calls that are not awaited', () => {
@@ -83,5 +84,27 @@ describeWithRedis('Re-entry: nested calls that are not awaited', () => {
     expect(first).toBe(parent);
     expect(second).toBeGreaterThan(parent);
     await fixture.expectNothingLeft();
+  });
+});
+
+describe('A child that has waited for its parent', () => {
+  const fixture = MemoryFixture.use();
+
+  test('leaves no timer behind', async () => {
+    const { client } = fixture.client();
+    const end = deferred();
+    let child: Promise<string> | undefined;
+    const parent = client.run('order', async () => {
+      child = client.run('order', () => 'ran', { wait: Infinity });
+      await end.promise;
+    });
+    await fixture.pass(600);
+    end.resolve();
+    await parent;
+    expect(await child).toBe('ran');
+    const closed = client.close();
+    await fixture.pass(1);
+    await closed;
+    expect(jest.getTimerCount()).toBe(0);
   });
 });

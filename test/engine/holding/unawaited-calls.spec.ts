@@ -8,7 +8,6 @@ import { deferred } from '../../support/wait-for.js';
 
 type Call = () => Promise<unknown>;
 
-// The fixture fails each test that leaves a timer behind.
 const fixture = VirtualFixture.use();
 
 const HINT = /doesn't visibly await it\. If it does, .*"reentrant: true"\. If not, .*"reentrant: false"/u;
@@ -48,8 +47,8 @@ describe('A call that its holder does not await', () => {
   const CALLS: Record<string, (client: LockClient, work: Call) => Promise<unknown>> = {
     run: async (client, work) => client.run('order', work),
     acquire: async (client, work) => {
-      await using _ = await client.acquire('order');
-      await work();
+      await using lock = await client.acquire('order');
+      await lock.run(work);
     },
     'a list of keys': async (client, work) => client.run(['cart', 'order'], work),
     coalesce: async (client, work) => client.run('order', work, { coalesce: 'running' }),

@@ -72,8 +72,6 @@ async function descend(levels: number, call: Call): Promise<void> {
   await (levels === 0 ? call() : descend(levels - 1, call));
 }
 
-const pending = async (): Promise<never> => new Promise(() => undefined);
-
 const FORMS: Record<string, Between> = {
   await: async (call) => void (await call()),
   'return from an async function': async (call) => call(),
@@ -85,8 +83,8 @@ const FORMS: Record<string, Between> = {
       .finally(() => undefined),
   'Promise.all': async (call) => Promise.all([call(), Promise.resolve()]),
   'Promise.allSettled': async (call) => Promise.allSettled([call()]),
-  'Promise.any': async (call) => Promise.any([call(), pending()]),
-  'Promise.race': async (call) => Promise.race([call(), pending()]),
+  'Promise.any': async (call) => Promise.any([call(), Promise.reject(new Error('Declined'))]),
+  'Promise.race': async (call) => Promise.race([call(), new Promise(() => undefined)]),
   'an async generator': async (call) =>
     drain(
       (async function* () {
