@@ -39,6 +39,8 @@ const open = async () => new DataSource({ type: 'mariadb', url: server.url, enti
 // The second plain one shows the noise.
 const sources = { plain: await open(), control: await open(), watched: await open(), holding: await open() };
 holdLocksUntilCommit(sources.holding);
+// The module watches every data source through the prototype's method, so these two keep the original.
+for (const source of [sources.plain, sources.control]) source.createQueryRunner = source.createQueryRunner.bind(source);
 const app = await NestFactory.createApplicationContext(
   {
     module: class App {},

@@ -50,6 +50,13 @@ test.each(PLACES)('every message listed under $title exists in the library', ({ 
   expect(messages('docs/zh/errors.md', inChinese)).toEqual(all);
 });
 
+test('every message listed under `LOCK_TRANSACTION` exists in the library', () => {
+  const all = messages('docs/errors.md', '`LOCK_TRANSACTION`');
+  expect(all).toHaveLength(3);
+  expect(all.filter((text) => !source.includes(text))).toEqual([]);
+  expect(messages('docs/zh/errors.md', '`LOCK_TRANSACTION`')).toEqual(all);
+});
+
 test.each([
   ['docs/errors.md', 'Warnings in the log', 'Never'],
   ['docs/zh/errors.md', '日志中的警告', '从不'],

@@ -84,7 +84,7 @@ describe('the tables of options and errors', () => {
       plain(option),
       plain(value),
     ]);
-    expect(Object.fromEntries(rows)).toEqual(Object.fromEntries(defaults(DEFAULTS)));
+    expect(Object.fromEntries(rows)).toEqual({ reentrant: 'unset', ...Object.fromEntries(defaults(DEFAULTS)) });
   });
 
   it('list every error with its code and its HTTP status', () => {
@@ -216,6 +216,7 @@ function exampleErrors(): LockError[] {
     new library.LockUnavailableError('k', 'down'),
     new library.LockLostError('k', 'expired', 1),
     new library.FencedError('k', 1, 2),
+    new library.LockTransactionError('k', 'staleRead', 'refused'),
     new library.LockAnswerNotKeptError('k', 'notJson', { result: 1n }),
     new library.LockAnswerNotKeptError('k', 'tooLarge'),
     new library.LockArgumentError('wrong', 'k'),

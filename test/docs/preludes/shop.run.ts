@@ -40,5 +40,3 @@ export const cancelOrder: typeof declared.cancelOrder = async () => undefined;
 export const syncStock: typeof declared.syncStock = async () => undefined;
 export const checkForFraud: typeof declared.checkForFraud = async () => undefined;
 export const restock: typeof declared.restock = async () => 41;
-
-export const Transaction: typeof declared.Transaction = () => () => undefined;

@@ -33,4 +33,3 @@ export declare function cancelOrder(order: Order, reason: string): Promise<void>
 export declare function syncStock(options: { signal: AbortSignal; fence: number }): Promise<void>;
 export declare function checkForFraud(walletId: number, amount: number): Promise<void>;
 export declare function restock(): Promise<number>;
-export declare function Transaction(): MethodDecorator;

@@ -182,13 +182,13 @@ describe('A call that its holder does not await', () => {
   });
 
   test.each([
-    ['its holder', 10_000, 1_000],
-    ['the drain', 200, 600],
-  ])('is refused in a shutdown when %s has ended, and does not delay it', async (_, drain, ms) => {
+    ['runs after its holder', 10_000, 'ran', 1_000],
+    ['is refused when the drain ends', 200, { code: 'LOCK_SHUTDOWN' }, 600],
+  ])('in a shutdown %s', async (_, drain, outcome, ms) => {
     const client = fixture.client({ shutdown: { drain } });
     const closed = fixture.sleep(400).then(async () => (await client.close(), fixture.now));
     const endings = await beside(client, 1_000, () => [client.run('order', () => 'ran', { wait: Infinity })]);
-    expect(endings).toMatchObject([{ outcome: { code: 'LOCK_SHUTDOWN' }, ms: at(ms) }]);
+    expect(endings).toMatchObject([{ outcome, ms: at(ms) }]);
     expect(await closed).toEqual(at(ms));
   });
 });
@@ -209,6 +209,45 @@ describe('A call that its holder awaits only later', () => {
       expect(ms).toBeLessThan(afterMs + lateMs);
     });
     expect(fixture.warnings).toEqual([]);
+  });
+
+  test('is not delayed if the holder awaits it right after another such call', async () => {
+    const client = fixture.client();
+    const started = fixture.now;
+    await client.run('order', async () => {
+      const calls = Array.from({ length: 60 }, async () => client.run('order', async () => fixture.sleep(5)));
+      for (const call of calls) await call;
+    });
+    expect(fixture.now - started).toBeLessThan(60 * 10);
+  });
+});
+
+describe('A call on a semaphore that its holder does not await', () => {
+  test.each([
+    [2, 0],
+    [1, 1_000],
+  ])('with %d permits starts after %d ms', async (permits, ms) => {
+    const client = fixture.client();
+    const started = fixture.now;
+    let call: Promise<number> | undefined;
+    const holder = async () => {
+      call = client.run('uploads', () => fixture.now - started, { permits });
+      await fixture.sleep(1_000);
+    };
+    await client.run('uploads', holder, { permits });
+    expect(await call).toEqual(at(ms));
+  });
+
+  test('logs the hint if it finds no free permit', async () => {
+    const client = fixture.client();
+    await using _other = await fixture.client().acquire('uploads', { permits: 2 });
+    const refused = deferred<unknown>();
+    const holder = async () => {
+      void client.tryRun('uploads', () => 'ran', { permits: 2 }).then(refused.resolve);
+      return refused.promise;
+    };
+    expect(await client.run('uploads', holder, { permits: 2 })).toEqual({ ran: false, reason: 'busy' });
+    expect(fixture.warnings).toEqual([LOGGED_HINT]);
   });
 });
 

@@ -25,6 +25,7 @@ export async function untilAwaitedBy(holder: LockScope, request: LockRequest, sl
   await untilHandlersAttached();
   if (mayEnter(holder)) return true;
   if (fitsBeside(holder, request)) return false;
+  request.isInherited = true;
   const waiting = (holder.inheritedCalls ??= new Set());
   const ahead = waiting.size;
   const createTimeoutError = (waitedMs: number): LockError => {

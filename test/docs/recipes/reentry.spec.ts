@@ -2,7 +2,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { expect, test } from '@jest/globals';
 import type { Type } from '@nestjs/common';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { describeWithRedis, LONG_COMMAND_TIMEOUT, sharedRedisUrl } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/redis.js';
 import { Race, twoNodes } from './race.js';
 import { importRecipe } from './recipe.js';
 
@@ -11,16 +11,15 @@ interface Points {
   add(userId: number, points: number): Promise<void>;
 }
 
-describeWithRedis("The manual's module with re-entry turned off", () => {
+describeWithRedis("The manual's nested call", () => {
   const fixture = NestFixture.use();
   const race = new Race(fixture);
 
-  /** Starts two nodes from the block's own module. Their user has 100 points. */
+  /** Starts two nodes. Their user has 100 points. */
   async function start() {
     const account = { points: 100 };
     let firstReader: AsyncResource | undefined;
     const given = {
-      settings: { connection: sharedRedisUrl(), prefix: fixture.prefix, commandTimeout: LONG_COMMAND_TIMEOUT },
       async findPoints(): Promise<number> {
         firstReader ??= new AsyncResource('connection');
         const { points } = account;
@@ -31,13 +30,8 @@ describeWithRedis("The manual's module with re-entry turned off", () => {
         account.points = points;
       },
     };
-    const nodes = await twoNodes(async () => {
-      const recipe = await importRecipe<{ AppModule: Type; Points: Type<Points> }>('docs/decorators.md', 'savePoints', {
-        given,
-        replace: ["connection: 'redis://localhost:6379'", '...settings'],
-      });
-      return (await fixture.compile({ imports: [recipe.AppModule] })).get(recipe.Points);
-    });
+    const recipe = await importRecipe<{ Points: Type<Points> }>('docs/decorators.md', 'savePoints', { given });
+    const nodes = await twoNodes(async () => (await fixture.module({ providers: [recipe.Points] })).get(recipe.Points));
     /** Calls back as a timer or a connection does that began under the first lock. */
     const callBack = async (call: () => Promise<unknown>): Promise<unknown> => firstReader?.runInAsyncScope(call);
     return { account, nodes, callBack };
