@@ -191,6 +191,21 @@ describe('A call that its holder does not await', () => {
     expect(endings).toMatchObject([{ outcome, ms: at(ms) }]);
     expect(await closed).toEqual(at(ms));
   });
+
+  test('that starts the next one does not use up the drain', async () => {
+    const client = fixture.client();
+    const stopped = deferred<unknown>();
+    const poll = async (): Promise<void> =>
+      client.run('order', async () => {
+        await fixture.sleep(100);
+        poll().catch(stopped.resolve);
+      });
+    await poll();
+    const started = fixture.now;
+    await client.close();
+    expect(await stopped.promise).toMatchObject({ code: 'LOCK_SHUTDOWN' });
+    expect(fixture.now - started).toBeLessThan(250);
+  });
 });
 
 describe('A call that its holder awaits only later', () => {
@@ -211,14 +226,17 @@ describe('A call that its holder awaits only later', () => {
     expect(fixture.warnings).toEqual([]);
   });
 
-  test('is not delayed if the holder awaits it right after another such call', async () => {
+  test.each([
+    [100, 35, 'in order'],
+    [30, 1, 'in reverse'],
+  ])('is not delayed if it is one of %d calls of %d ms that are awaited %s', async (length, ms, order) => {
     const client = fixture.client();
     const started = fixture.now;
     await client.run('order', async () => {
-      const calls = Array.from({ length: 60 }, async () => client.run('order', async () => fixture.sleep(5)));
-      for (const call of calls) await call;
+      const calls = Array.from({ length }, async () => client.run('order', async () => fixture.sleep(ms)));
+      for (const call of order === 'in order' ? calls : calls.toReversed()) await call;
     });
-    expect(fixture.now - started).toBeLessThan(60 * 10);
+    expect(fixture.now - started).toBeLessThan(length * (ms + 2) + 10);
   });
 });
 
@@ -238,16 +256,16 @@ describe('A call on a semaphore that its holder does not await', () => {
     expect(await call).toEqual(at(ms));
   });
 
-  test('logs the hint if it finds no free permit', async () => {
+  test('re-enters if no permit is free and its holder awaits it later', async () => {
     const client = fixture.client();
-    await using _other = await fixture.client().acquire('uploads', { permits: 2 });
-    const refused = deferred<unknown>();
+    const upload = async (work: Call) => client.run('uploads', work, { permits: 2 });
     const holder = async () => {
-      void client.tryRun('uploads', () => 'ran', { permits: 2 }).then(refused.resolve);
-      return refused.promise;
+      await fixture.sleep(10);
+      const call = upload(async () => 'ran');
+      await fixture.sleep(10);
+      return call;
     };
-    expect(await client.run('uploads', holder, { permits: 2 })).toEqual({ ran: false, reason: 'busy' });
-    expect(fixture.warnings).toEqual([LOGGED_HINT]);
+    expect(await Promise.all([upload(holder), upload(holder)])).toEqual(['ran', 'ran']);
   });
 });
 

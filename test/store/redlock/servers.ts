@@ -58,8 +58,7 @@ export class RedlockServers extends ClientFixture {
     const areConnected = async (): Promise<boolean> => {
       const hold = { key: 'connected', member: 'm#0' };
       const reply = await store.acquire({ ...hold, leaseMs: 5_000, withinMs: 1_000 }).catch(() => undefined);
-      const nodesOf = (): number | undefined =>
-        reply?.status === 'acquired' ? (reply.nodes as (() => number) | undefined)?.() : 0;
+      const nodesOf = (): number | undefined => (reply?.status === 'acquired' ? reply.nodes?.() : 0);
       await waitFor(() => nodesOf() === 0 || nodesOf() === nodes.length, { timeoutMs: 500 }).catch(() => undefined);
       await store.release({ ...hold, minHoldMs: 0 }).catch(() => undefined);
       return nodesOf() === nodes.length;

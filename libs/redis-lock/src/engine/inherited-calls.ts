@@ -1,12 +1,12 @@
 // A timer, a listener or a call without `await` inherits the holder's async context just like an awaited call, but
 // must not run beside the holder. So the context alone lets no call in.
-import { LockBusyError, LockTimeoutError, type LockError } from '../shared/lock.errors.js';
+import { LockBusyError, type LockError } from '../shared/lock.errors.js';
 import { time } from '../shared/time.js';
 import { lockTimeoutError, tooManyWaitersError } from './busy-and-timeout-errors.js';
 import { isAwaitedBy, untilHandlersAttached } from './holding/awaiter.js';
-import type { LockScope } from './holding/lock-scope.js';
+import type { InheritedCall, LockScope } from './holding/lock-scope.js';
 import { labelOf } from './model/key-name.js';
-import { LONG_HOLD_MS } from './model/settings.js';
+import { LONG_HOLD_MS, type LockSettings } from './model/settings.js';
 import { deadlockReason, modeOf } from './model/shares.js';
 import type { LockRequest } from './waiting/request.js';
 
@@ -15,17 +15,15 @@ const MAX_PAUSE_MS = 250;
 
 /**
  * Resolves with true once a holder awaits the call, which it may also do later. Resolves with false once the holder
- * has ended or lost its lock, or at once if the call can have permits of its own.
+ * has ended or lost its lock.
  * @param slowWaitMs when a call that still waits logs the remedy, in case its holder awaits it unseen.
  * @throws what a caller that waits for a busy lock would get.
  */
 export async function untilAwaitedBy(holder: LockScope, request: LockRequest, slowWaitMs: number): Promise<boolean> {
   const { key, settings } = request;
   const { hold } = holder;
-  await untilHandlersAttached();
-  if (mayEnter(holder)) return true;
-  if (fitsBeside(holder, request)) return false;
-  request.isInherited = true;
+  if (await isAwaitedNow(holder)) return true;
+  request.inheritedFrom = hold;
   const waiting = (holder.inheritedCalls ??= new Set());
   const ahead = waiting.size;
   const createTimeoutError = (waitedMs: number): LockError => {
@@ -35,23 +33,24 @@ export async function untilAwaitedBy(holder: LockScope, request: LockRequest, sl
   let timer: NodeJS.Timeout | undefined;
   let resume: () => void;
   let pauseMs = 1;
-  const wake = (): void => {
-    time.clearTimeout(timer);
-    pauseMs = 1;
-    resume();
+  const call: InheritedCall = {
+    wake: () => resume(),
+    lookSoon: () => {
+      // Fake timers don't stop this pause, so a test needn't advance them for a call that is awaited next.
+      if (pauseMs > 0) void time.pause(1).then(resume);
+      pauseMs = 0;
+    },
   };
-  waiting.add(wake);
+  waiting.add(call);
   try {
-    while (holder.running && !hold.checkLoss()) {
+    for (let isFirst = true; holder.running && !hold.checkLoss(); isFirst = false) {
+      if (request.remainingMs <= 0) throw createTimeoutError(request.elapsedMs);
       // Even a single attempt pauses once, so that a loop of them lets the event loop turn.
       const pause = new Promise<void>((resolve) => (timer = time.setTimeout((resume = resolve), pauseMs)));
-      await request.race(pause, createTimeoutError);
+      if (isFirst) call.lookSoon();
+      await request.race(pause, createTimeoutError).finally(() => time.clearTimeout(timer));
       if (!holder.running) break;
-      if (mayEnter(holder)) {
-        // A holder that has started several calls usually awaits them in that order.
-        itemAfter(wake, waiting)?.();
-        return true;
-      }
+      if (mayEnter(holder)) return true;
       if (settings.waitMs === 0 || ahead >= settings.maxWaiters) {
         const remedy = logRemedy(holder, request);
         throw settings.waitMs && settings.maxWaiters
@@ -59,33 +58,23 @@ export async function untilAwaitedBy(holder: LockScope, request: LockRequest, sl
           : new LockBusyError(key.text, undefined, hold.lease.holder, remedy);
       }
       if (request.elapsedMs >= Math.min(slowWaitMs, LONG_HOLD_MS)) logRemedy(holder, request);
-      pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS + waiting.size);
+      pauseMs = Math.min(2 * pauseMs || 1, MAX_PAUSE_MS + waiting.size);
     }
     return false;
   } finally {
-    time.clearTimeout(timer);
-    waiting.delete(wake);
+    waiting.delete(call);
   }
 }
 
-/** Whether a semaphore is large enough for both the holder and the call. */
-export function fitsBeside({ hold }: LockScope, { settings }: LockRequest): boolean {
-  return modeOf(hold.share) === 'semaphore' && deadlockReason(hold.share, settings.share) === undefined;
+/** Whether a holder awaits the call already. */
+export async function isAwaitedNow(holder: LockScope): Promise<boolean> {
+  await untilHandlersAttached();
+  return mayEnter(holder);
 }
 
-/** Logs the remedy for a call that found no permit of its own: its holder may be waiting for it. */
-export function onRefusedInQueue(holder: LockScope, request: LockRequest, error: unknown): void {
-  const isBusy = error instanceof LockBusyError || error instanceof LockTimeoutError;
-  if (isBusy && holder.running && fitsBeside(holder, request)) logRemedy(holder, request);
-}
-
-function itemAfter<T>(item: T, items: Iterable<T>): T | undefined {
-  let previous: T | undefined;
-  for (const each of items) {
-    if (previous === item) return each;
-    previous = each;
-  }
-  return undefined;
+/** Whether a call that isn't awaited may take permits of its own, because the semaphore is large enough for both. */
+export function fitsBeside({ hold }: LockScope, { reentrant, share }: LockSettings): boolean {
+  return !reentrant && modeOf(hold.share) === 'semaphore' && deadlockReason(hold.share, share) === undefined;
 }
 
 function mayEnter({ running, isIdle, awaiter }: LockScope): boolean {
