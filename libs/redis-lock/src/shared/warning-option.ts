@@ -3,7 +3,8 @@ import { throwInvalidOption } from './invalid-option.js';
 
 /**
  * What to do about each warning: `'warn'` logs and emits it, `'off'` does neither, and `'throw'` also fails the startup
- * or the call. `misuse` applies to every code that can throw and isn't listed, except `IDEMPOTENT_VALUE_MISSING`.
+ * or the call. `misuse` applies to every code that can throw and isn't listed. Some, such as
+ * `DUPLICATE_IDEMPOTENT_KEY`, throw unless they are listed.
  */
 export type LockWarningActions = { misuse?: 'warn' | 'throw' } & {
   [Code in LockWarningCode]?: Code extends LockMisuseCode ? 'warn' | 'off' | 'throw' : 'warn' | 'off';

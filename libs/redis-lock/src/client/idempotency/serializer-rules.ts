@@ -1,0 +1,68 @@
+import * as nodeModule from 'node:module';
+
+/** A class, by what class-transformer reads of it. */
+export interface Class {
+  readonly name: string;
+  readonly prototype: object;
+}
+
+interface Rule {
+  readonly options?: { readonly groups?: unknown; readonly since?: unknown; readonly until?: unknown };
+}
+
+const KINDS = ['exclude', 'expose', 'transform', 'type'] as const;
+
+/** The private registry of class-transformer's decorators. A rule for the whole class has no field. */
+type Registry = Record<`_${(typeof KINDS)[number]}Metadatas`, Map<Class, Map<string | undefined, Rule | Rule[]>>>;
+
+/** What class-transformer, and so Nest's serializer, hides or changes in the instances of classes. */
+export class SerializerRules {
+  private constructor(
+    private readonly registries: readonly Registry[],
+    private readonly serializers: readonly ((value: object) => unknown)[],
+  ) {}
+
+  /** Undefined if the app hasn't loaded the package, or a bundle hides it. This reads the whole module cache. */
+  static find(): SerializerRules | undefined {
+    // webpack would replace a direct call with `undefined`. `getBuiltinModule` could bypass Jest's own cache.
+    const { cache } = Reflect.get(nodeModule, 'createRequire')(process.execPath);
+    const paths = Object.keys(cache).filter((path) => path.includes('class-transformer'));
+    const exported = (file: RegExp, name: string): unknown[] =>
+      paths.flatMap((path): unknown => (file.test(path) && Reflect.get(Object(cache[path]?.exports), name)) || []);
+    const registries = exported(/class-transformer[\\/]cjs[\\/]storage\.js$/u, 'defaultMetadataStorage') as Registry[];
+    const serializers = exported(/class-transformer[\\/]cjs[\\/]index\.js$/u, 'classToPlain') as (() => unknown)[];
+    const isKnown = registries.every((registry) => KINDS.every((kind) => `_${kind}Metadatas` in registry));
+    return registries.length > 0 && isKnown ? new SerializerRules(registries, serializers) : undefined;
+  }
+
+  /** The classes that have rules of their own. */
+  classes(): Class[] {
+    const maps = this.registries.flatMap((registry) => KINDS.map((kind) => registry[`_${kind}Metadatas`]));
+    return [...new Set(maps.flatMap((map) => [...map.keys()]))];
+  }
+
+  /** The rules of a class, including inherited ones, by names such as `exclude password`. */
+  of(type: Class): Map<string, Rule[]> {
+    const base = Reflect.getPrototypeOf(type) as Class | null;
+    const rules = base?.prototype ? this.of(base) : new Map<string, Rule[]>();
+    for (const registry of this.registries) {
+      for (const kind of KINDS) {
+        for (const [field = '', own] of registry[`_${kind}Metadatas`].get(type) ?? [])
+          rules.set(`${kind} ${field}`, [rules.get(`${kind} ${field}`) ?? [], own].flat());
+      }
+    }
+    return rules;
+  }
+
+  /** Whether the result of an instance's `toJSON` is what the serializer would make of it, under any options. */
+  areAppliedIn(json: object, instance: object, type: Class): boolean {
+    const rules = [...this.of(type).values()].flat();
+    if (rules.some(({ options }) => (options?.groups ?? options?.since ?? options?.until) !== undefined)) return false;
+    try {
+      const text = JSON.stringify({ ...json });
+      return this.serializers.every((serialize) => JSON.stringify(serialize(instance)) === text);
+    } catch {
+      return false;
+    }
+  }
+}
