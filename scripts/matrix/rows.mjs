@@ -24,6 +24,7 @@ const nest = (nest, cli) => ({
   '@nestjs/platform-express': nest,
   '@nestjs/testing': nest,
   '@nestjs/cli': cli,
+  'class-transformer': '0.5.1',
   ...common,
 });
 const nest10 = { ...nest('10.4.22', '10.4.9'), typescript: '5.9.3' };

@@ -21,18 +21,19 @@ describeWithRedis('Idempotent calls that fail or lose their lock', () => {
     expect(runs()).toBe(3);
   });
 
-  test.each<[string, () => unknown]>([
-    ['ArrayBuffer', () => new ArrayBuffer(8)],
-    ['Blob', () => ({ files: [new Blob(['pdf'])] })],
-    ['ReadableStream', () => new Response('pdf').body],
-    ['Response', () => new Response('pdf')],
-    ['Promise', () => ({ receipt: Promise.resolve(1) })],
-  ])('return a result whose %s is stored as {}, and warn once', async (type, create) => {
-    const client = fixture.client({ warnings: 'throw' });
-    const value = create();
-    for (const id of [1, 2]) expect(await client.idempotent(`label:${id}`, () => value)).toBe(value);
-    await client.idempotent('plain', () => [{}, [], new Date(), new URL('file:///a'), new (class Empty {})()]);
-    expect(fixture.warnings).toEqual([expect.stringMatching(new RegExp(`RESULT_EMPTIED.*"label:1".* ${type},`))]);
+  test.each<[string, () => unknown, (part: never) => unknown]>([
+    ['ArrayBuffer', () => new ArrayBuffer(8), (bytes: ArrayBuffer) => new Uint8Array(bytes)],
+    ['Blob', () => new Blob(['pdf']), (file: Blob) => file.size],
+    ['ReadableStream', () => new Response('pdf').body, (stream: ReadableStream) => stream.getReader()],
+    ['Response', () => new Response('pdf'), (response: Response) => response.ok],
+    ['Promise', async () => 1, async (receipt: Promise<number>) => receipt],
+  ])('give a repeat a result whose %s throws only when it is read', async (_, create, read) => {
+    const client = fixture.client();
+    const value = { id: 1, part: create() as never };
+    expect(await client.idempotent('label', () => value)).toBe(value);
+    const { id, part } = await client.idempotent('label', () => ({ ...value, id: 2 }));
+    expect(id).toBe(1);
+    await expect((async () => read(part))()).rejects.toMatchObject({ code: 'LOCK_ANSWER_NOT_KEPT' });
   });
 
   testWithRedisServer('count as done if Redis refuses the result as too large', async () => {

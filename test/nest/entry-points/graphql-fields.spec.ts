@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { ApolloDriver } from '@nestjs/apollo';
-import { GraphQLModule, Query, ResolveField, Resolver } from '@nestjs/graphql';
-import { Locked, LockedHandler } from 'nestjs-redis-lock';
+import { GraphQLModule, Query, ResolveField, Resolver, Subscription } from '@nestjs/graphql';
+import { Locked, LockedHandler, type LockedOptions } from 'nestjs-redis-lock';
 import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
@@ -14,7 +14,7 @@ const UNLOCKED = {
   modules: [undefined] as (('guards' | 'interceptors')[] | undefined)[],
 };
 
-describeWithRedis("The start of an app with a locked GraphQL field, and warnings: 'throw',", () => {
+describeWithRedis('The start of an app with a locked GraphQL field', () => {
   const fixture = NestFixture.use();
 
   test.each<[number, string, Partial<typeof UNLOCKED>]>([
@@ -26,7 +26,7 @@ describeWithRedis("The start of an app with a locked GraphQL field, and warnings
     [0, 'for a field of a root type', { type: 'Query' }],
     [0, 'for a query', { field: Query('total') }],
     [0, 'for @Locked', { lock: Locked('total') as MethodDecorator }],
-  ])('logs %i warnings %s', async (count, _, changes) => {
+  ])('finds %i faults %s', async (count, _, changes) => {
     const { type, field, lock, modules } = { ...UNLOCKED, ...changes };
     @Resolver(type)
     class Orders {
@@ -37,10 +37,31 @@ describeWithRedis("The start of an app with a locked GraphQL field, and warnings
     const imports = modules.map((fieldResolverEnhancers, at) =>
       GraphQLModule.forRoot({ driver: ApolloDriver, path: `/${at}`, typeDefs, fieldResolverEnhancers }),
     );
-    await fixture.server({ imports, providers: [Orders], lock: { warnings: 'throw' } });
-    const warning = expect.stringMatching(
-      /HANDLER_NOT_INTERCEPTED.*Orders\.total does nothing.*fieldResolverEnhancers: \['interceptors'\]\.$/,
+    const failure = await fixture.server({ imports, providers: [Orders] }).then(
+      () => [],
+      (error) => [String(error)],
     );
-    expect(fixture.logs.of('warn')).toEqual(Array(count).fill(warning));
+    const refusal = expect.stringMatching(
+      /HANDLER_NOT_INTERCEPTED.*Orders\.total does nothing.*fieldResolverEnhancers: \['interceptors'\]\./,
+    );
+    expect(failure).toEqual(Array(count).fill(refusal));
+  });
+
+  test("fails for @Locked on a subscription that returns a promise, unless it's meant for the setup", async () => {
+    const startWith = async (options: LockedOptions): Promise<unknown> => {
+      @Resolver()
+      class Orders {
+        @Locked('feed', options)
+        @Subscription('feed')
+        async feed() {}
+
+        @Subscription('ticks')
+        @Locked('ticks')
+        async *ticks() {}
+      }
+      return fixture.module({ providers: [Orders] });
+    };
+    await expect(startWith({})).rejects.toThrow(/Orders\.feed: .*Use @LockedHandler, or set returns: 'promise'/);
+    await expect(startWith({ returns: 'promise' })).resolves.toBeDefined();
   });
 });

@@ -78,12 +78,15 @@ class Called {
 describeWithRedis('@LockedHandler where Nest runs no interceptors', () => {
   const fixture = NestFixture.use();
 
-  test('causes a startup warning that names the method, its caller and the decorator to use', async () => {
-    const app = await fixture.module({ providers: [Jobs, JobProcessor, Command, Query, Event] });
+  test('fails the startup, or logs a warning, that names the method, its caller and the decorator to use', async () => {
+    const providers = [Jobs, JobProcessor, Command, Query, Event];
+    await expect(fixture.module({ providers: [Command] })).rejects.toThrow('Command.execute does nothing');
+    const app = await fixture.module({ providers, lock: { warnings: { HANDLER_NOT_INTERCEPTED: 'warn' } } });
     await app.get(Jobs).listen();
     const does = 'does nothing:';
     const how = 'calls it without interceptors. Use @Locked.';
     expect(fixture.logs.of('warn').filter((line) => line.includes('interceptors'))).toEqual([
+      `[HANDLER_NOT_INTERCEPTED] @LockedHandler on Command.execute ${does} @CommandHandler ${how}`,
       `[HANDLER_NOT_INTERCEPTED] @LockedHandler on Jobs.listen ${does} @OnEvent ${how}`,
       `[HANDLER_NOT_INTERCEPTED] @LockedHandler on Jobs.cron ${does} @Cron ${how}`,
       `[HANDLER_NOT_INTERCEPTED] @LockedHandler on Jobs.interval ${does} @Interval ${how}`,

@@ -31,9 +31,10 @@ describeWithRedis('The warning about a shared @Idempotent key', () => {
   const fixture = NestFixture.use();
   const warnings = (): string[] => fixture.logs.of('warn').filter((line) => line.includes('@Idempotent'));
 
-  test('is logged once, and names both methods', async () => {
-    await fixture.module({ providers: [Orders, Refunds] });
-    expect(warnings()).toEqual([expect.stringContaining('Orders.charge and Refunds.refund share')]);
+  test('fails the startup, and names both methods', async () => {
+    await expect(fixture.module({ providers: [Orders, Refunds] })).rejects.toThrow(
+      'Orders.charge and Refunds.refund share',
+    );
   });
 
   test('ignores subclasses, other namespaces and plain locks', async () => {

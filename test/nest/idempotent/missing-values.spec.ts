@@ -4,7 +4,7 @@ import { Idempotent, IdempotentHandler, lockKey, LockService } from 'nestjs-redi
 import { attachLocks } from 'nestjs-redis-lock/testing';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
-import { NestFixture } from '../support/nest-fixture.js';
+import { NestFixture, type ServerSetup } from '../support/nest-fixture.js';
 
 type Id = string | null | undefined;
 
@@ -33,11 +33,6 @@ class Orders {
 
   @Idempotent('scoped:<tenant?>:<id>')
   async scoped(tenant: Id, id: string): Promise<string> {
-    return this.run(tenant, id);
-  }
-
-  @Idempotent('declared:<tenant?>:<id>', { when: (_: Id, id: Id) => id !== undefined })
-  async declared(tenant: Id, id: Id): Promise<string> {
     return this.run(tenant, id);
   }
 
@@ -82,24 +77,12 @@ function checkoutWith(scope: string): Type {
 
 describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
   const fixture = NestFixture.use();
-  const start = async (): Promise<Orders> =>
-    (await fixture.module({ providers: [Orders], lock: { warnings: 'throw' } })).get(Orders);
+  const start = async (): Promise<Orders> => (await fixture.module({ providers: [Orders] })).get(Orders);
   const warnings = (): string[] => fixture.logs.of('warn');
-  const warningOf = (method: string): unknown =>
-    expect.stringMatching(`^\\[IDEMPOTENT_VALUE_MISSING\\] @Idempotent on Orders.${method}: .* option "when"`);
-
-  test("throws before the work if IDEMPOTENT_VALUE_MISSING is set to 'throw'", async () => {
-    const lock = { warnings: { IDEMPOTENT_VALUE_MISSING: 'throw' } } as const;
-    const orders = (await fixture.module({ providers: [Orders], lock })).get(Orders);
-    const named = { warning: 'IDEMPOTENT_VALUE_MISSING' };
-    expect(await rejection(orders.optional('ann'))).toMatchObject(named);
-    expect(await rejection(orders.computed('pay:undefined'))).toMatchObject(named);
-    expect(await rejection(orders.scoped(undefined, '7'))).toMatchObject(named);
-    expect(await orders.declared(undefined, '7')).toBe('run 1');
-  });
+  const REFUSED = { warning: 'IDEMPOTENT_VALUE_MISSING' };
 
   test('throws an error that suggests "when", and not "?"', async () => {
-    const { message } = (await rejection((await start()).required(undefined))) as Error;
+    const message = String(await rejection((await start()).required(undefined)));
     expect(message).toContain('set the option "when"');
     expect(message).not.toContain('?');
   });
@@ -113,47 +96,37 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect(warnings()).toEqual([]);
   });
 
-  test.each([undefined, { id: undefined }, { id: null }, { id: ' ' }])(
-    'warns once, and leaves the key unchanged: %j',
-    async (dto) => {
-      const orders = await start();
-      expect(await orders.optional('ann', { id: '5' })).toBe('run 1');
-      expect(warnings()).toEqual([]);
-      expect(await orders.optional('ann', dto)).toBe('run 2');
-      expect(warnings()).toEqual([warningOf('optional')]);
-      expect([await orders.optional('ann', dto), await orders.optional('bob', dto)]).toEqual(['run 2', 'run 3']);
-      expect(warnings()).toHaveLength(1);
-    },
-  );
-
-  test('warns of a missing value that "when" lets through', async () => {
+  test.each([null, ' '])('refuses a call whose only value is %j, before its work', async (id) => {
     const orders = await start();
-    await orders.both(undefined);
-    expect(warnings()).toEqual([]);
-    await orders.both(null);
-    expect(warnings()).toEqual([warningOf('both')]);
+    const error = await rejection(orders.both(id));
+    expect(error).toMatchObject(REFUSED);
+    expect(String(error)).toMatch(/Orders.both: .* option "when"/);
+    expect([await orders.both(undefined), await orders.both('a')]).toEqual(['run 1', 'run 2']);
   });
 
-  test('warns about a placeholder other than the last only when a stored result is reused, and never with "when"', async () => {
+  test('accepts a call that has any one value', async () => {
     const orders = await start();
-    expect([await orders.scoped(null, 'a'), await orders.scoped(null, 'b')]).toEqual(['run 1', 'run 2']);
-    expect([await orders.declared(null, 'a'), await orders.declared(null, 'a')]).toEqual(['run 3', 'run 3']);
+    expect([await orders.optional('ann'), await orders.optional('ann')]).toEqual(['run 1', 'run 1']);
+    expect([await orders.scoped(null, 'a'), await orders.scoped(null, 'a')]).toEqual(['run 2', 'run 2']);
     expect(warnings()).toEqual([]);
-    expect(await orders.scoped(null, 'a')).toBe('run 1');
-    expect(warnings()).toEqual([warningOf('scoped')]);
-    expect(warnings()[0]).toMatch(/only a scope.* keep the key.* If it tells operations apart, remove the "\?"/);
   });
 
   test.each(['pay:undefined', 'undefined:7', 'pay:{undefined}:7', 'pay-undefined', 'undefined'])(
-    'warns once about a key function that returns %j, and leaves the key unchanged',
+    'refuses each call whose key function returns %j',
     async (key) => {
       const orders = await start();
-      expect([await orders.computed(key), await orders.computed(key)]).toEqual(['run 1', 'run 1']);
-      expect(warnings()).toEqual([expect.stringMatching(/^\[IDEMPOTENT_VALUE_MISSING].*Orders.computed: .*lockKey/)]);
+      for (let times = 0; times < 2; times++) expect(await rejection(orders.computed(key))).toMatchObject(REFUSED);
     },
   );
 
-  test('does not warn if a value merely contains "undefined", and lockKey rejects a missing value', async () => {
+  test('finds the stored results under their keys once the code is turned off', async () => {
+    await fixture.client().idempotent('pay:undefined', () => 'stored');
+    const lock = { warnings: { IDEMPOTENT_VALUE_MISSING: 'off' } } as const;
+    const orders = (await fixture.module({ providers: [Orders], lock })).get(Orders);
+    expect(await orders.computed('pay:undefined')).toBe('stored');
+  });
+
+  test('accepts a value that merely contains "undefined", and lockKey rejects a missing value', async () => {
     const orders = await start();
     for (const key of ['post:undefined-behaviour', 'user:undefined@example.com', 'undefinedness'])
       await orders.computed(key);
@@ -161,13 +134,13 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect(warnings()).toEqual([]);
   });
 
-  test('warns once about "undefined" from a handler\'s scope function, but not in the client\'s key', async () => {
-    const app = await fixture.server({ controllers: [Payments], lock: { warnings: 'throw' } });
+  test('refuses "undefined" from a handler\'s scope function, but not in the client\'s key', async () => {
+    const app = await fixture.server({ controllers: [Payments] });
     const pay = async (headers: Record<string, string>): Promise<number> =>
       (await fetch(app.url, { method: 'POST', headers: { 'idempotency-key': 'undefined', ...headers } })).status;
     expect([await pay({ user: 'ann' }), warnings()]).toEqual([201, []]);
-    expect([await pay({}), await pay({})]).toEqual([201, 201]);
-    expect(warnings()).toEqual([expect.stringMatching(/^\[IDEMPOTENT_VALUE_MISSING].*Payments.pay: .*lockKey/)]);
+    expect([await pay({}), await pay({})]).toEqual([500, 500]);
+    expect(warnings()).toEqual([expect.stringMatching(/^\[IDEMPOTENT_VALUE_MISSING].*Payments.pay: /)]);
   });
 
   test.each([
@@ -176,15 +149,31 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     ['pay:<user.id?>:<headers.session?>', 0],
     ['pay:<headers.session>:<query.region?>', 0],
     ['pay', 0],
-  ])('serves a guest under the scope %s, with %d warnings', async (scope, count) => {
-    const lock = { warnings: { IDEMPOTENT_VALUE_MISSING: 'throw' } } as const;
-    const { url } = await fixture.server({ controllers: [checkoutWith(scope)], lock });
+  ])('under the scope %s, finds %d faults with a guest', async (scope, count) => {
+    const { url } = await fixture.server({ controllers: [checkoutWith(scope)] });
     for (const key of ['a', 'b']) {
       const response = await fetch(url, { method: 'POST', headers: { 'idempotency-key': key, session: 's' } });
-      expect(response.status).toBe(201);
+      expect(response.status).toBe(count ? 500 : 201);
     }
     const warning = expect.stringMatching(/^\[IDEMPOTENT_VALUE_MISSING].*Checkout.pay: .* no value for its scope/);
     expect(warnings()).toEqual(Array.from({ length: count }, () => warning));
+  });
+
+  test('refuses a user under a constant scope, and keeps the responses once that code is off', async () => {
+    const signIn = (request: object, _: unknown, next: () => void): void => {
+      Object.assign(request, { user: { id: 7 } });
+      next();
+    };
+    const pay = async (setup: ServerSetup): Promise<unknown[]> => {
+      const server = await fixture.server({ controllers: [checkoutWith('shop:pay')], ...setup });
+      const { status, headers } = await server.post('/', {}, { 'idempotency-key': 'a' });
+      return [status, headers.has('idempotency-replayed')];
+    };
+    const configure: ServerSetup['configure'] = (app) => app.use(signIn);
+    expect(await pay({})).toEqual([201, false]);
+    expect(await pay({ configure })).toEqual([500, false]);
+    expect(warnings()).toEqual([expect.stringMatching(/^\[SCOPE_WITHOUT_USER].*"shop:pay:<user.id>"/)]);
+    expect(await pay({ configure, lock: { warnings: { SCOPE_WITHOUT_USER: 'off' } } })).toEqual([201, true]);
   });
 
   test('warns about the parameter\'s default, if it has one, instead of suggesting "when"', async () => {
@@ -201,6 +190,6 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
 
   test('works with a stubbed service', async () => {
     const orders = attachLocks(new Orders(), { idempotent: async () => 'stub' } as never);
-    expect(await orders.optional('ann')).toBe('stub');
+    expect(await orders.both(null)).toBe('stub');
   });
 });

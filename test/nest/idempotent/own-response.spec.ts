@@ -74,8 +74,12 @@ describeWithRedis('@Idempotent on a handler that writes its own response', () =>
   const fixture = NestFixture.use();
   const warnings = (): string[] => fixture.logs.of('warn').filter((line) => line.includes('[RESPONSE_NOT_REPLAYED]'));
 
-  test("logs a warning at startup, and starts even with warnings: 'throw'", async () => {
-    await fixture.module({ controllers: [Hooks], lock: { warnings: 'throw' } });
+  test('fails the startup', async () => {
+    await expect(fixture.module({ controllers: [Hooks] })).rejects.toMatchObject({ warning: 'RESPONSE_NOT_REPLAYED' });
+  });
+
+  test('is found in each form', async () => {
+    await fixture.module({ controllers: [Hooks], lock: { warnings: { RESPONSE_NOT_REPLAYED: 'warn' } } });
     expect(warnings()).toEqual(
       ['above', 'next', 'inherited'].map((name) =>
         expect.stringMatching(`on Hooks.${name}: .*@Res.*@IdempotentHandler`),

@@ -101,7 +101,7 @@ class PaymentController {
   }
 
   @Post('optional')
-  @IdempotentHandler('payments', { required: false })
+  @IdempotentHandler(() => 'payments', { required: false })
   async optional(): Promise<object> {
     return { charge: await this.bank.charge() };
   }

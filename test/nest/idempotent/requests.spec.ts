@@ -154,7 +154,7 @@ describeWithRedis('@IdempotentHandler, when it identifies a request', () => {
     expect(await expectCompared(server, (last) => new Blob(['x'.repeat(500_000), last]))).toBe('done');
   });
 
-  test("answers an interceptor's retry of a stalled upload with the response of the client's repeat", async () => {
+  test("gives an interceptor's retry of a stalled upload a 409, once the client's repeat has succeeded", async () => {
     const upload = async (): Promise<TestResponse> => send(server, new Blob(['x'.repeat(1_000_000)]));
     const route = oneRoute(
       async (_, request) => {
@@ -167,7 +167,7 @@ describeWithRedis('@IdempotentHandler, when it identifies a request', () => {
       [piped(retry({ count: 1, delay: upload }))],
     );
     const server = await fixture.server({ controllers: [route] });
-    expect(await upload()).toMatchObject({ status: 201, text: 'done' });
+    expect(await upload()).toMatchObject({ status: 409 });
     expect([route.runs, warnings()]).toEqual([2, [expect.stringContaining('BODY_NOT_COMPARED')]]);
   });
 
@@ -212,15 +212,20 @@ describeWithRedis('@IdempotentHandler, when it identifies a request', () => {
     expect(await expectCompared(await parsing(parse), String)).toBe('done');
   });
 
-  test('warns when it replays without having seen the body', async () => {
+  test('serves a request whose body it has not seen, and gives the repeat a 409', async () => {
     const server = await parsing(() => undefined);
-    expect([(await send(server, '1')).status, (await send(server, '2')).status]).toEqual([201, 201]);
+    expect([(await send(server, '1')).status, warnings()]).toEqual([201, []]);
+    expect(await send(server, '2')).toMatchObject({ status: 409, json: { error: 'IDEMPOTENCY_BODY_NOT_COMPARED' } });
     expect(warnings()).toEqual([expect.stringMatching(/Route\.handle.*couldn't be fully compared/)]);
   });
 
-  test("fails instead of replaying if BODY_NOT_COMPARED is set to 'throw'", async () => {
-    const server = await parsing(() => undefined, { warnings: { BODY_NOT_COMPARED: 'throw' } });
-    expect([(await send(server, '1')).status, (await send(server, '2')).status]).toEqual([201, 500]);
-    expect(fixture.logs.of('error')).toEqual([expect.stringMatching(/^\[BODY_NOT_COMPARED\] /)]);
+  test('replays without comparing if BODY_NOT_COMPARED is off', async () => {
+    const server = await parsing(() => undefined, { warnings: { BODY_NOT_COMPARED: 'off' } });
+    await send(server, '1');
+    expect((await send(server, '2')).headers.get('idempotency-replayed')).toBe('true');
+  });
+
+  test('compares bodies that have only empty lists', async () => {
+    expect(await expectCompared(await parsing((name) => ({ [name]: [] })), String)).toBe('done');
   });
 });

@@ -58,16 +58,15 @@ describeWithRedis('In a subclass', () => {
       { what: 'overridden with it, calling super', own: [decorator], runs: ['override', 'base'] },
       { what: 'overridden without it', own: [], runs: ['override'] },
       { what: 'overridden without it, calling super', own: [], runs: ['override', 'base'] },
-    ])('$what: the decorator applies, or the startup logs a warning', async ({ own, runs }) => {
+    ])('$what: the decorator applies, or the startup fails', async ({ own, runs }) => {
       const { controllers, ran } = subclass([Post(), decorator], own && [Post(), ...own], runs.length === 2);
-      const server = await fixture.server({ controllers, lock: { warnings: 'throw' } });
-      const isLost = name.endsWith('Handler') && own?.length === 0;
-      const warning = expect.stringContaining(
-        `[HANDLER_NOT_INTERCEPTED] ${name} on Base.pay does nothing for Child.pay`,
-      );
-      expect(fixture.logs.of('warn')).toEqual(isLost ? [warning] : []);
+      const started = fixture.server({ controllers });
+      if (name.endsWith('Handler') && own?.length === 0)
+        return expect(started).rejects.toThrow(`${name} on Base.pay does nothing for Child.pay`);
+      const server = await started;
+      expect(fixture.logs.of('warn')).toEqual([]);
       const line = expect.stringContaining(`Child.pay: ${name} `);
-      const isListed = !isLost && name !== '@FencedHandler';
+      const isListed = name !== '@FencedHandler';
       expect(fixture.logs.of('debug')).toEqual(isListed ? [line] : []);
 
       const pay = async (token: string) => {
@@ -76,7 +75,7 @@ describeWithRedis('In a subclass', () => {
       };
       const elsewhere = await fixture.lockElsewhere(key);
       await fixture.client().fence(key, 2);
-      expect(await pay('1')).toEqual(isLost ? runs : []);
+      expect(await pay('1')).toEqual([]);
       await elsewhere.release();
       expect(await pay('3')).toEqual(runs);
     });
@@ -91,7 +90,10 @@ describeWithRedis('In a subclass', () => {
     ['a route with @Locked instead', 0, [Post(), Locked('pay')]],
     ['no handler', 0, []],
   ])('an override of a @LockedHandler that is %s gets %i warnings', async (_, count, own) => {
-    await fixture.module({ controllers: subclass([Post(), LockedHandler('pay')], own).controllers });
+    await fixture.module({
+      controllers: subclass([Post(), LockedHandler('pay')], own).controllers,
+      lock: { warnings: { HANDLER_NOT_INTERCEPTED: 'warn' } },
+    });
     expect(fixture.logs.of('warn')).toHaveLength(count);
   });
 

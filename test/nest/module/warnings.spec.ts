@@ -128,8 +128,6 @@ describeWithRedis('Warnings in a Nest application', () => {
 
   test.each<[string, Type]>([
     ['PARAMETER_RENAMED', Renamed],
-    ['HANDLER_NOT_INTERCEPTED', NotIntercepted],
-    ['DUPLICATE_IDEMPOTENT_KEY', SameResult],
     ['TASK_NOT_SCHEDULED', Unscheduled],
     ['DUPLICATE_TASK', SameName],
     ['DURATION_TOO_SHORT', ShortTask],
@@ -141,6 +139,16 @@ describeWithRedis('Warnings in a Nest application', () => {
     expect(fixture.logs.of('warn')).toEqual([expect.stringContaining(`[${warning}] `)]);
     const imports = [scheduler, fixture.lockModule(lock), fixture.lockModule({ name: 'other' } as never)];
     expect(await failedStartup({ imports, providers: [provider] })).toMatchObject({ warning });
+  });
+
+  test.each<[string, Type]>([
+    ['HANDLER_NOT_INTERCEPTED', NotIntercepted],
+    ['DUPLICATE_IDEMPOTENT_KEY', SameResult],
+  ])('%s fails the startup, unless it is turned off as the error says', async (warning, provider) => {
+    const providers = [provider];
+    const error = await failedStartup({ imports: [fixture.lockModule({ warnings: 'warn' })], providers });
+    expect(error).toMatchObject({ warning, message: expect.stringContaining(`warnings: { ${warning}: 'off' }`) });
+    await expect(fixture.module({ providers, lock: { warnings: { [warning]: 'off' } } })).resolves.toBeDefined();
   });
 
   test.each(['before', 'after'])('MIN_HOLD_TOO_LONG fails the startup with ScheduleModule %s ours', async (order) => {
