@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { deflateRawSync } from 'node:zlib';
+import { deflateRawSync, gzipSync } from 'node:zlib';
 import { describe, expect, test } from '@jest/globals';
 import { StreamableFile, type Type } from '@nestjs/common';
 import { concat, concatWith, defaultIfEmpty, defer, map, pipe, Subject, takeUntil } from 'rxjs';
@@ -155,6 +155,22 @@ describeWithRedis('A response stored by @IdempotentHandler', () => {
         { status, text },
       ]);
       expect(fixture.logs.of('warn')).toEqual([]);
+    });
+
+    test('loses the digests of its compressed bytes', async () => {
+      const digests = ['content-digest', 'repr-digest', 'digest', 'content-md5'];
+      const send = await start(
+        oneRoute((reply) => {
+          for (const name of digests) reply.header(name, 'of the gzip');
+          reply.header('content-encoding', 'gzip');
+          return new StreamableFile(gzipSync('abc'));
+        }),
+      );
+      const seen = ({ text, headers }: TestResponse): string[] => [
+        text,
+        ...digests.filter((name) => headers.has(name)),
+      ];
+      expect([seen(await send()), seen(await send())]).toEqual([['abc', ...digests], ['abc']]);
     });
 
     test.each(BODIES)("has the handler's headers but not its credentials, with %s", async (_, body) => {

@@ -56,14 +56,15 @@ describeWithRedis('In a subclass', () => {
       { what: 'inherited', own: undefined, runs: ['base'] },
       { what: 'overridden with it', own: [decorator], runs: ['override'] },
       { what: 'overridden with it, calling super', own: [decorator], runs: ['override', 'base'] },
-      { what: 'overridden without it', own: [], runs: ['override'] },
-      { what: 'overridden without it, calling super', own: [], runs: ['override', 'base'] },
-    ])('$what: the decorator applies, or the startup fails', async ({ own, runs }) => {
+      ...(name.endsWith('Handler')
+        ? []
+        : [
+            { what: 'overridden without it', own: [], runs: ['override'] },
+            { what: 'overridden without it, calling super', own: [], runs: ['override', 'base'] },
+          ]),
+    ])('$what: the decorator applies', async ({ own, runs }) => {
       const { controllers, ran } = subclass([Post(), decorator], own && [Post(), ...own], runs.length === 2);
-      const started = fixture.server({ controllers });
-      if (name.endsWith('Handler') && own?.length === 0)
-        return expect(started).rejects.toThrow(`${name} on Base.pay does nothing for Child.pay`);
-      const server = await started;
+      const server = await fixture.server({ controllers });
       expect(fixture.logs.of('warn')).toEqual([]);
       const line = expect.stringContaining(`Child.pay: ${name} `);
       const isListed = name !== '@FencedHandler';
@@ -80,6 +81,14 @@ describeWithRedis('In a subclass', () => {
       expect(await pay('3')).toEqual(runs);
     });
   });
+
+  test.each(['@LockedHandler', '@IdempotentHandler', '@FencedHandler'])(
+    'an override without %s fails the startup',
+    async (name) => {
+      const { controllers } = subclass([Post(), DECORATORS[name]?.[0]], [Post()]);
+      await expect(fixture.module({ controllers })).rejects.toThrow(`${name} on Base.pay does nothing for Child.pay`);
+    },
+  );
 
   test.each<[string, number, unknown[]]>([
     ['a message handler', 1, [MessagePattern('pay')]],

@@ -1,9 +1,10 @@
+import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { buffer, text } from 'node:stream/consumers';
 import type * as Common from '@nestjs/common';
 import type * as Core from '@nestjs/core';
 import type * as Express from '@nestjs/platform-express';
-import { map } from 'rxjs';
+import { map, throwError, timeout } from 'rxjs';
 import type * as Library from 'nestjs-redis-lock';
 import type { Checkout } from '../support/checkout.js';
 
@@ -31,6 +32,9 @@ export const REQUESTS = {
   unread: { path: '/upload', key: 'k', type: 'text/csv', body: 'a,b\n1,2\n' },
 } satisfies Record<string, StoredRequest>;
 
+/** A request that an inner interceptor times out, although its handler succeeds. */
+export const TIMED_OUT: StoredRequest = { ...json, path: '/slow', key: 'k' };
+
 export interface Routes {
   readonly locks: Library.LockService;
   post(request: StoredRequest): Promise<Response>;
@@ -53,11 +57,15 @@ export async function startRoutes(
   { Idempotent, IdempotentHandler, LockService }: typeof Library,
   imports: Common.DynamicModule[],
 ): Promise<Routes> {
-  const { Controller, Module, Param, Post, Req, Res, UseInterceptors } =
+  const { Controller, Module, Param, Post, Req, RequestTimeoutException, Res, UseInterceptors } =
     await checkout.import<typeof Common>('@nestjs/common');
   const { NestFactory } = await checkout.import<typeof Core>('@nestjs/core');
   const { ExpressAdapter } = await checkout.import<typeof Express>('@nestjs/platform-express');
   const by = checkout.name;
+  const timeLimit: Common.NestInterceptor = {
+    intercept: (_, next) =>
+      next.handle().pipe(timeout({ first: 100, with: () => throwError(() => new RequestTimeoutException()) })),
+  };
 
   @Controller()
   class Payments {
@@ -85,6 +93,13 @@ export async function startRoutes(
     @IdempotentHandler('upload')
     async upload(@Req() request: IncomingMessage): Promise<object> {
       return { by, text: await text(request) };
+    }
+
+    @Post('slow')
+    @UseInterceptors(timeLimit)
+    @IdempotentHandler('slow')
+    async slow(@Res({ passthrough: true }) response: ServerResponse): Promise<void> {
+      await once(response, 'finish');
     }
 
     @Post('refund/:id')

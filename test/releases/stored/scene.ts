@@ -1,4 +1,5 @@
 // What the capture and the spec have to agree on.
+import { Exclude } from 'class-transformer';
 import { CronJob } from 'cron';
 
 /** As anonymous.mjs sets it. */
@@ -22,6 +23,27 @@ export const RESULTS = Object.entries({
   null: null,
   text: '!tooLarge',
 });
+
+export class Account {
+  id = 7;
+  password = 'secret';
+}
+Exclude()(Account.prototype, 'password');
+
+class Customer extends Account {
+  get label(): string {
+    return 'Ann';
+  }
+}
+
+class Card extends Account {
+  toJSON(): object {
+    return { pin: this.password };
+  }
+}
+
+/** A result with each type that JSON loses. */
+export const TYPED_RESULT = { at: [new Date(MONDAY)], customer: new Customer(), card: new Card() };
 
 export const BUYERS = [1, 2, 2 ** 31 - 1];
 export const CATALOGUE = { items: [{ id: 1, name: '茶 🍵', cents: 450 }] };

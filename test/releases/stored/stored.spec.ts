@@ -1,5 +1,6 @@
 // Opens what each format's commit has stored. The data is loaded unchanged, and the clocks are set back to its capture.
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
+import { instanceToPlain } from 'class-transformer';
 import type { Redis } from 'ioredis';
 import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise';
 import * as library from 'nestjs-redis-lock';
@@ -18,8 +19,9 @@ import { today } from '../support/checkout.js';
 import { SaleNode } from '../support/sale-node.js';
 import { loadKeys, readFixture, type AppFixture, type LibraryFixture } from './fixture.js';
 import { FORMATS, stores } from './formats.js';
-import { REQUESTS, startRoutes, type Routes } from './routes.js';
+import { REQUESTS, startRoutes, TIMED_OUT, type Routes } from './routes.js';
 import {
+  Account,
   BUYERS,
   CATALOGUE,
   clockOffsetTo,
@@ -32,6 +34,7 @@ import {
   setClock,
   THURSDAY,
   TUESDAY,
+  TYPED_RESULT,
   WEDNESDAY,
 } from './scene.js';
 
@@ -205,6 +208,16 @@ function libraryTests(name: string): void {
       expect(await locks.idempotent(`result:${key}`, () => 'ran again')).toEqual(result);
     });
 
+    if (has('7209a34')) {
+      test('a result gets its dates and classes back', async () => {
+        const { at, customer, card } = await locks.idempotent<typeof TYPED_RESULT>('result:typed', () => ({}) as never);
+        expect([at, customer instanceof Account]).toEqual([[new Date(MONDAY)], true]);
+        expect([instanceToPlain(customer), JSON.stringify(card)]).toEqual([{ id: 7 }, '{"pin":"secret"}']);
+        expect(() => customer.label).toThrow(library.LockAnswerNotKeptError);
+        expect(() => instanceToPlain(card)).toThrow(library.LockAnswerNotKeptError);
+      });
+    }
+
     test.each(['tooLarge', 'notJson'])('a call whose result was %s counts as done', async (reason) => {
       await expect(locks.idempotent(`result:${reason}`, () => 'ran again')).rejects.toMatchObject({ reason });
     });
@@ -232,6 +245,12 @@ function libraryTests(name: string): void {
         expect([await replay(REQUESTS[request]), await replay(REQUESTS[request])]).toEqual([paid, paid]);
       },
     );
+
+    if (has('7209a34')) {
+      test('a request that timed out stays in doubt', async () => {
+        expect(await replay(TIMED_OUT)).toEqual([409, expect.stringContaining('IDEMPOTENCY_OUTCOME_UNKNOWN'), null]);
+      });
+    }
 
     test('a list of keys gets its stored response, or is refused', async () => {
       const refused = [400, expect.stringContaining('IDEMPOTENCY_KEY_INVALID'), null];

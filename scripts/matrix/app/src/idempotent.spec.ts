@@ -1,5 +1,4 @@
 import type { ServerResponse } from 'node:http';
-import { text } from 'node:stream/consumers';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { ClassSerializerInterceptor, Controller, Post, RequestTimeoutException, Res } from '@nestjs/common';
 import { UseInterceptors, type INestApplication, type NestInterceptor, type Type } from '@nestjs/common';
@@ -113,7 +112,7 @@ describe('Idempotent calls', () => {
     app = module.createNestApplication({ logger: false, forceCloseConnections: true });
     app.use((request: ServerResponse['req'], _: unknown, next: () => void) => {
       Object.assign(request, { user: { id: 7 } });
-      if (request.url === '/upload') void text(request).then(() => next());
+      if (request.url === '/upload') request.resume().on('end', next);
       else next();
     });
     await app.listen(0, '127.0.0.1');
