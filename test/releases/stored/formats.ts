@@ -13,7 +13,7 @@ export const FORMATS: readonly Format[] = [
   { commit: 'c7e9f4f937de58137dd9a6a8cad42139f99c4fa3' },
   { commit: '01d251076a5eb5422b5ee1c10739954b0d1b47fc' },
   { commit: '767d4c2ca46a789264453b36e8568217d7c6f284' },
-  { commit: '7209a342c06e9a99ed878039becb3fd360cd4fbf' },
+  { commit: 'c8c93ecfadd06ee95382e5f8e891f3ffe2f5798e' },
 ];
 
 /** Whether `commit` stores what the commit `first` introduced. Both may be short hashes. */

@@ -208,7 +208,7 @@ function libraryTests(name: string): void {
       expect(await locks.idempotent(`result:${key}`, () => 'ran again')).toEqual(result);
     });
 
-    if (has('7209a34')) {
+    if (has('c8c93ec')) {
       test('a result gets its dates and classes back', async () => {
         const { at, customer, card } = await locks.idempotent<typeof TYPED_RESULT>('result:typed', () => ({}) as never);
         expect([at, customer instanceof Account]).toEqual([[new Date(MONDAY)], true]);
@@ -246,7 +246,7 @@ function libraryTests(name: string): void {
       },
     );
 
-    if (has('7209a34')) {
+    if (has('c8c93ec')) {
       test('a request that timed out stays in doubt', async () => {
         expect(await replay(TIMED_OUT)).toEqual([409, expect.stringContaining('IDEMPOTENCY_OUTCOME_UNKNOWN'), null]);
       });
