@@ -184,14 +184,11 @@ export const nodeRows = [
 
 const grpc = { '@grpc/grpc-js': '1.14.7', '@grpc/proto-loader': '0.8.1' };
 
-/** Each of these Nest versions forwards client messages differently. `hasBuffer`: the version has `drainBuffer`. */
-export const grpcRows = ['10.4.8', nest10['@nestjs/core'], '11.0.20', nest11['@nestjs/core']].map((version) => ({
-  name: `grpc-${version}`,
-  what: `Locked gRPC client streams on Nest ${version}`,
-  hasBuffer: version !== '10.4.8',
+export const checksRows = [nest10['@nestjs/core'], nest11['@nestjs/core']].map((version) => ({
+  name: `entry-points-nest${version.split('.')[0]}`,
+  what: `Locks at the entry points of Nest ${version}`,
   packages: {
-    // The `=` keeps `--latest` from installing a newer version.
-    ...Object.fromEntries(['common', 'core', 'microservices'].map((name) => [`@nestjs/${name}`, `=${version}`])),
+    ...Object.fromEntries(['common', 'core', 'microservices'].map((name) => [`@nestjs/${name}`, version])),
     ...grpc,
     ...compiler,
     ...common,

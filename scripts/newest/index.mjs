@@ -20,7 +20,6 @@ const CONNECTION_SPECS = [
 ];
 const FRAMEWORK_SPECS = [
   'entry-points/bullmq-recipe',
-  'entry-points/grpc',
   'test/nest/guest',
   'nest/http/interceptors',
   'nest/handlers/other-interceptors',

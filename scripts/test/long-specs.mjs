@@ -40,7 +40,7 @@ const LONG = [
   // The example app, except for its start and one route
   'flash-sale/(bad-data|catalogue|foreign-database|instructions|labels|node|openapi|payments|plain-services|queued|queued-redis|rates|report|sale-times|seckill|shutdown|stock|upgrade)',
   // An app for each of many combinations, or with another library
-  'nest/entry-points/(bullmq-recipe|grpc)',
+  'nest/entry-points/bullmq-recipe',
   'nest/guest',
   'nest/handlers/(other-interceptors|request-endings)',
   'nest/http/interceptors',

@@ -1,0 +1,34 @@
+import { readFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { freePort } from '../lib/free-port.mjs';
+import { root } from '../lib/run.mjs';
+import { withRedis } from './running-app.mjs';
+
+/** The files in `test/nest/entry-points` that export the `CHECKS` of a spec, and need no test runner. */
+const FILES = ['grpc-uploads.ts'];
+
+/**
+ * Runs those checks on another Nest version.
+ *
+ * @param {import('./rows.mjs').PlainRow} row
+ * @param {import('./project.mjs').Project} project
+ * @param {import('./sources.mjs').Sources} sources
+ */
+export async function tryChecks({ packages }, project, { tarball }) {
+  for (const name of FILES) project.write(name, await readFile(join(root, 'test/nest/entry-points', name), 'utf8'));
+  project.write(
+    'main.mjs',
+    `const [file, port, connection] = process.argv.slice(2);
+    for (const [title, check] of Object.entries((await import(file)).CHECKS)) {
+      console.log(title);
+      await check({ connection, prefix: crypto.randomUUID() }, Number(port));
+    }`,
+  );
+  await project.install(packages, tarball);
+  const flags = ['--target', 'ES2023', '--module', 'nodenext', '--experimentalDecorators', '--noCheck'];
+  await project.bin('tsc', [...flags, ...FILES]);
+  await withRedis(async (url) => {
+    for (const name of FILES)
+      await project.run(process.execPath, ['main.mjs', `./${basename(name, '.ts')}.js`, `${await freePort()}`, url]);
+  });
+}
