@@ -5,7 +5,7 @@ import { root } from '../lib/run.mjs';
 import { withRedis } from './running-app.mjs';
 
 /** The files in `test/nest/entry-points` that export the `CHECKS` of a spec, and need no test runner. */
-const FILES = ['grpc-uploads.ts'];
+const FILES = ['grpc-uploads.ts', 'events-and-results.ts'];
 
 /**
  * Runs those checks on another Nest version.

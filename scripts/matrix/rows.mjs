@@ -188,7 +188,10 @@ export const checksRows = [nest10['@nestjs/core'], nest11['@nestjs/core']].map((
   name: `entry-points-nest${version.split('.')[0]}`,
   what: `Locks at the entry points of Nest ${version}`,
   packages: {
-    ...Object.fromEntries(['common', 'core', 'microservices'].map((name) => [`@nestjs/${name}`, version])),
+    ...Object.fromEntries(
+      ['common', 'core', 'microservices', 'platform-express'].map((name) => [`@nestjs/${name}`, version]),
+    ),
+    '@nestjs/event-emitter': '3.0.1',
     ...grpc,
     ...compiler,
     ...common,

@@ -1,0 +1,14 @@
+import { expect, test } from '@jest/globals';
+import { freePort } from '../../../scripts/lib/free-port.mjs';
+import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
+import { NestFixture } from '../support/nest-fixture.js';
+import { CHECKS } from './events-and-results.js';
+
+describeWithRedis('In an app with events and files,', () => {
+  const fixture = NestFixture.use();
+
+  test.each(Object.entries(CHECKS))('%s', async (_, check) => {
+    const options = { connection: sharedRedisUrl(), prefix: fixture.prefix };
+    await expect(check(options, await freePort())).resolves.toBeUndefined();
+  });
+});
