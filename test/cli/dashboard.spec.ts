@@ -2,12 +2,15 @@ import { once } from 'node:events';
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { expect, test } from '@jest/globals';
+import { describeWithBrowser } from '../dashboard/support/browser.js';
+import { openLocks, textOf } from '../dashboard/support/locks-page.js';
 import { PageStream } from '../dashboard/support/page-stream.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { cli } from './support/cli.js';
 import { RunningProgram } from './support/running-program.js';
 
+const REFUSAL = 'Open the address that the command has printed.\n';
 const NOWHERE = 'redis://127.0.0.1:1';
 
 describeWithRedisServer('The dashboard command', () => {
@@ -24,7 +27,7 @@ describeWithRedisServer('The dashboard command', () => {
   }
 
   async function watch(url: string): Promise<PageStream> {
-    const stream = await PageStream.open(`${url}/?stream`);
+    const stream = await PageStream.open(`${url}?stream`);
     fixture.closeLater(() => stream.close());
     return stream;
   }
@@ -65,11 +68,40 @@ describeWithRedisServer('The dashboard command', () => {
       expect(await send(url, `${name}:${port}`)).toMatchObject({ status: 200 });
     }
     for (const host of [`evil.example:${port}`, `localhost.evil.example:${port}`, 'localhost', 'localhost:1']) {
-      const refused = { status: 403, body: `This dashboard is only available at ${url}\n` };
+      const refused = { status: 403, body: REFUSAL };
       expect(await send(url, host)).toEqual(refused);
       expect(await send(url, host, 'POST')).toEqual(refused);
     }
     expect(await fixture.isFree('order:7')).toBe(false);
+  });
+
+  test('gives nothing at any other path, and has a new address each time', async () => {
+    await fixture.client().acquire('order:7');
+    const [{ url }, other] = await Promise.all([serve(['--actions']), serve()]);
+    const { origin, host, pathname } = new URL(url);
+    expect(pathname).toMatch(/^\/[0-9a-f-]{36}\/$/);
+    const paths = ['/', `${pathname}x`, pathname.slice(0, -2), `/x${pathname}`, new URL(other.url).pathname];
+    for (const path of paths) {
+      for (const query of ['', '?stream', '?file=html', `?${pathname}`])
+        expect(await send(origin + path + query, host)).toEqual({ status: 403, body: REFUSAL });
+      expect(await send(origin + path, host, 'POST')).toEqual({ status: 403, body: REFUSAL });
+    }
+    expect(await fixture.isFree('order:7')).toBe(false);
+  });
+
+  describeWithBrowser('in a browser', (browser) => {
+    test('loads at its printed address, updates live and releases a lock', async () => {
+      const page = await openLocks(browser, (await serve(['--actions'])).url);
+      await page.getByText('Nobody holds a lock right now.').waitFor();
+      expect(await page.evaluate('document.styleSheets[0].cssRules.length')).toBeGreaterThan(0);
+      await fixture.client().acquire('order:7');
+      await page.getByRole('rowheader').getByRole('link', { name: 'order:7' }).click();
+      await page.getByRole('heading', { level: 1, name: 'order:7' }).waitFor();
+      await page.getByRole('button', { name: /^Release the lock of/ }).click();
+      await page.getByRole('dialog').getByRole('button', { name: 'Release the lock' }).click();
+      expect(await textOf(page.locator('.outcome', { hasText: /./ }))).toContain('The lock was taken from');
+      expect(await fixture.isFree('order:7')).toBe(true);
+    });
   });
 
   test.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)('exits on %s while pages are open', async (signal) => {

@@ -20,7 +20,7 @@ export function addDashboard(program: Command): void {
       summary: 'serve a live dashboard for your browser',
       description:
         'Serves a live dashboard of holders, waiters, hot keys and tasks until you press Ctrl-C. It listens on ' +
-        `localhost only. From another machine, use a tunnel: ssh -L ${PORT}:127.0.0.1:${PORT} <host>`,
+        `localhost only, at an address that is new each time. From another machine, use a tunnel: ssh -L ${PORT}:127.0.0.1:${PORT} <host>`,
       flags: [
         ['--port <number>', `the port to listen on; 0 picks a free one (default: ${PORT})`],
         ['--actions', 'allow force-releasing locks from the dashboard'],
