@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, jest, test } from '@jest/globals';
 import { ApolloDriver } from '@nestjs/apollo';
-import { Catch, ConflictException, NotFoundException, type ExceptionFilter, type Type } from '@nestjs/common';
+import { Catch, type ExceptionFilter, type Type } from '@nestjs/common';
 import { GraphQLModule, Query, Resolver } from '@nestjs/graphql';
 import { MercuriusDriver } from '@nestjs/mercurius';
 import { createClient } from 'graphql-ws';
@@ -14,15 +14,13 @@ import { deferred, waitFor } from '../../support/wait-for.js';
 import { importRecipe } from './recipe.js';
 
 const PAGE = 'docs/graphql.md';
+const WITH_ENTRY = { http: { LOCK_LOST: {} } };
 
 const syncOrder = jest.fn<() => Promise<string>>();
 const subscribe = jest.fn<() => Promise<AsyncIterable<unknown>>>();
 const { Orders } = await importRecipe<{ Orders: Type }>(PAGE, 'class Orders', { given: { syncOrder } });
 const { OrderChanges } = await importRecipe<{ OrderChanges: Type }>(PAGE, 'class OrderChanges', {
   given: { subscribe },
-});
-const { http } = await importRecipe<{ http: object }>(PAGE, 'LOCK_LOST', {
-  replace: ['RedisLockModule.forRoot', 'export const { http } = '],
 });
 
 /** A schema needs a query. */
@@ -36,7 +34,6 @@ class Status {
 
 /** How an app differs from one that follows the whole page. */
 interface Setup {
-  hasFormatter?: boolean;
   lock?: object;
   filters?: ExceptionFilter[];
 }
@@ -45,16 +42,14 @@ describeWithRedis('The GraphQL recipes', () => {
   const fixture = NestFixture.use();
 
   describe.each([
-    ['Apollo', ApolloDriver, 'express'],
-    ['Mercurius', MercuriusDriver, 'fastify'],
-  ] as const)('on %s', (name, driver, platform) => {
-    async function startNode({ hasFormatter = true, lock = { http }, filters = [] }: Setup = {}) {
-      const { options } = await importRecipe<{ options: object }>(PAGE, `${name}DriverConfig`);
-      const chosen = Object.entries(options).filter(([option]) => hasFormatter || option.startsWith('subscription'));
+    ['Apollo', ApolloDriver, 'express', { subscriptions: { 'graphql-ws': true } }],
+    ['Mercurius', MercuriusDriver, 'fastify', { subscription: true }],
+  ] as const)('on %s', (_, driver, platform, options) => {
+    async function startNode({ lock = {}, filters = [] }: Setup = {}) {
       const server = await fixture.server({
         platform,
         lock,
-        imports: [GraphQLModule.forRoot({ driver, autoSchemaFile: true, ...Object.fromEntries(chosen) })],
+        imports: [GraphQLModule.forRoot({ driver, autoSchemaFile: true, ...options })],
         providers: [Orders, OrderChanges, Status],
         configure: (app) => app.useGlobalFilters(...filters),
       });
@@ -89,59 +84,47 @@ describeWithRedis('The GraphQL recipes', () => {
       return post();
     }
 
-    test('are needed, because a lost lock shows its key by default', async () => {
-      expect(JSON.stringify(await loseLock({ hasFormatter: false, lock: {} }))).toContain('order:7');
+    test("don't show the key of a mutation's lost lock", async () => {
+      const response = await loseLock({});
+      expect(response).toMatchObject({ errors: [{ message: expect.stringContaining('The lock was lost') }] });
+      expect(JSON.stringify(response)).not.toContain('order:');
     });
 
-    test.each([false, true])("mask a mutation's lost lock (with the formatter: %s)", async (hasFormatter) => {
-      const response = await loseLock({ hasFormatter });
+    test('give a lost lock a code if it has an entry in "http"', async () => {
+      const response = await loseLock({ lock: WITH_ENTRY });
       expect(response).toMatchObject({ errors: [{ message: 'Lock failed', extensions: { code: 'LOCK_LOST' } }] });
       expect(JSON.stringify(response)).not.toContain('order:');
     });
 
-    test('give filters a LockGraphqlException in place of the LockLostError', async () => {
+    test('give filters a LockGraphqlException in place of the LockLostError only with that entry', async () => {
       const [ofError, ofException] = [filterFor(LockLostError), filterFor(LockGraphqlException)];
-      await loseLock({ filters: [ofException, ofError] });
+      await loseLock({ filters: [ofException, ofError], lock: WITH_ENTRY });
       expect(ofError.caught).toEqual([]);
       expect(ofException.caught.map(({ cause }) => cause)).toEqual([expect.any(LockLostError)]);
 
-      await loseLock({ filters: [ofError], lock: {} });
+      await loseLock({ filters: [ofError] });
       expect(ofError.caught).toHaveLength(1);
     });
 
-    test("mask a mutation's invalid key and unexpected error", async () => {
-      const { post } = await startNode();
-      syncOrder.mockRejectedValueOnce(new Error('No table for order:7'));
-      for (const response of [await post(), await post('mutation { sync(id: "") }')]) {
-        expect(response).toMatchObject({ errors: [{ message: 'Failed' }] });
-        expect(JSON.stringify(response)).not.toContain('order:');
-      }
-    });
+    test.each(['ends', 'has another event'])(
+      'admit one subscriber, and fail it after a loss when its source %s',
+      async (then) => {
+        const [one, other] = [await startNode(), await startNode()];
+        const events = new PassThrough({ objectMode: true });
+        subscribe.mockResolvedValue(events);
+        const changes = one.watch();
+        events.write({ changes: 'paid' });
+        expect((await changes.next()).value).toEqual({ data: { changes: 'paid' } });
+        expect(await nextText(other.watch())).toContain('LOCK_TIMEOUT');
 
-    test("keep the app's 404 and 409, and the error for an invalid query", async () => {
-      const { post } = await startNode();
-      for (const error of [new NotFoundException('No such order'), new ConflictException('Already shipped')]) {
-        syncOrder.mockRejectedValueOnce(error);
-        expect(await post()).toMatchObject({ errors: [{ message: error.message }] });
-      }
-      expect(await post('{ typo }')).toMatchObject({ errors: [{ message: expect.stringContaining('typo') }] });
-    });
-
-    test.each([false, true])('admit one subscriber, and mask its lost lock (formatter: %s)', async (hasFormatter) => {
-      const [one, other] = [await startNode({ hasFormatter }), await startNode()];
-      const events = new PassThrough({ objectMode: true });
-      subscribe.mockResolvedValue(events);
-      const changes = one.watch();
-      events.write({ changes: 'paid' });
-      expect((await changes.next()).value).toEqual({ data: { changes: 'paid' } });
-      expect(await nextText(other.watch())).toContain('LOCK_TIMEOUT');
-
-      await makeLost(one.locks, 'watcher:7');
-      events.end();
-      const text = await nextText(changes);
-      expect(text).toContain('Lock failed');
-      expect(text).not.toContain('watcher:');
-    });
+        await makeLost(one.locks, 'watcher:7');
+        if (then === 'ends') events.end();
+        else events.write({ changes: 'shipped' });
+        const text = await nextText(changes);
+        expect(text).toContain('The lock was lost');
+        expect(text).not.toContain('watcher:');
+      },
+    );
   });
 });
 

@@ -4,7 +4,7 @@ import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 import { CHECKS } from './events-and-results.js';
 
-describeWithRedis('In an app with events and files,', () => {
+describeWithRedis('In an app,', () => {
   const fixture = NestFixture.use();
 
   test.each(Object.entries(CHECKS))('%s', async (_, check) => {

@@ -1,14 +1,24 @@
-// Events, and results that outlast their handler, in a real app. The matrix runs this on older Nests.
+// Events, errors, and results that outlast their handler, in a real app. The matrix runs this on older Nests.
 import assert from 'node:assert';
 import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Controller, Get, Module, StreamableFile, UseInterceptors, type INestApplication } from '@nestjs/common';
+import { format } from 'node:util';
+import {
+  Controller,
+  Get,
+  Module,
+  Query,
+  Sse,
+  StreamableFile,
+  UseInterceptors,
+  type INestApplication,
+} from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import { ClientProxyFactory, EventPattern, Transport, type ClientProxy } from '@nestjs/microservices';
 import { Locked, LockedHandler, LockService, RedisLockModule, type LockClientOptions } from 'nestjs-redis-lock';
-import { lastValueFrom, map, type Observable } from 'rxjs';
+import { from, lastValueFrom, map, type Observable } from 'rxjs';
 
 type Check = (options: LockClientOptions, port: number) => Promise<void>;
 
@@ -27,14 +37,14 @@ class Shop {
     this.done.dispatchEvent(new Event('handled'));
   }
 
-  @EventPattern('locked')
+  @EventPattern<string>('locked')
   @Locked('account')
   async lockedPattern(): Promise<void> {
     this.done.dispatchEvent(new Event('handled'));
   }
 
   @LockedHandler('account')
-  @EventPattern('handler')
+  @EventPattern<string>('handler')
   async handlerPattern(): Promise<void> {
     this.done.dispatchEvent(new Event('handled'));
   }
@@ -71,6 +81,18 @@ class Shop {
     return new StreamableFile(Readable.from(holders()));
   }
 
+  @Sse('lost')
+  @Locked('account:ann', { returns: 'observable' })
+  lost(): Observable<unknown> {
+    return from(this.locks.forceRelease('account:ann')).pipe(map(() => ({ data: 'first' })));
+  }
+
+  @Get('invalid')
+  @Locked('account:<0:int>')
+  async invalid(@Query('id') id: string): Promise<string> {
+    return id;
+  }
+
   /** Returns an event that has been sent before Nest subscribes. */
   private async emitAndGoOn(): Promise<unknown> {
     const sent = this.client.emit('locked', {});
@@ -79,14 +101,14 @@ class Shop {
   }
 }
 
-function inApp(work: (app: INestApplication, shop: Shop) => Promise<void>): Check {
+function inApp(work: (app: INestApplication, shop: Shop, logged: string[]) => Promise<void>): Check {
   return async (options, port) => {
     const imports = [RedisLockModule.forRoot({ ...options, wait: 0 }), EventEmitterModule.forRoot()];
     @Module({ imports, controllers: [Shop] })
     class App {}
 
-    const logged: unknown[] = [];
-    const note = (line: unknown): void => void logged.push(line);
+    const logged: string[] = [];
+    const note = (...parts: unknown[]): void => void logged.push(format(...parts));
     const logger = { log() {}, warn: note, error: note };
     const app = await NestFactory.create(App, { logger, abortOnError: false, forceCloseConnections: true });
     const tcp = { transport: Transport.TCP, options: { host: '127.0.0.1', port } } as const;
@@ -95,9 +117,9 @@ function inApp(work: (app: INestApplication, shop: Shop) => Promise<void>): Chec
     try {
       await app.listen(0, '127.0.0.1');
       await app.startAllMicroservices();
-      await work(app, shop);
+      await work(app, shop, logged);
       assert.deepEqual(
-        logged.filter((line) => /LOCKED|Error/.test(String(line))),
+        logged.filter((line) => /LOCKED|Error/.test(line)),
         [],
       );
     } finally {
@@ -121,7 +143,17 @@ const responds = (path: string, body: string): Check =>
     assert.deepEqual([response.status, await response.text()], [200, body]);
   });
 
+const onlyLogs = (path: string, secret: string): Check =>
+  inApp(async (app, _, logged) => {
+    const body = await (await fetch(`${await app.getUrl()}/${path}`)).text();
+    assert.match(body, /error/i);
+    assert.ok(!body.includes(secret), body);
+    assert.match(logged.splice(0).join(), new RegExp(secret));
+  });
+
 export const CHECKS: Record<string, Check> = {
+  "an event stream's lost lock shows its key only in the log": onlyLogs('lost', 'account:ann'),
+  'an invalid key shows its value only in the log': onlyLogs('invalid?id=ann-lee', 'ann-lee'),
   "@OnEvent outlasts the module's wait": waitsOutBusyLock((app) => app.get(EventEmitter2).emit('listener')),
   "@EventPattern outlasts the module's wait": waitsOutBusyLock((_, { client }) => client.emit('locked', {})),
   "@EventPattern under @LockedHandler outlasts the module's wait": waitsOutBusyLock((_, { client }) =>

@@ -12,9 +12,10 @@ export function currentLock(key?: string | LockKey): LockHandle {
   const text = key === undefined ? undefined : LockKey.of(key).text;
   const scope = findScope(({ hold }) => text === undefined || hold.key.text === text);
   if (scope) return key === undefined ? (scope.multiKeyHandle ?? scope.handle) : scope.handle;
-  throw new LockArgumentError(
-    `currentLock(${text === undefined ? '' : JSON.stringify(text)}) was called outside of ${text === undefined ? 'any lock' : 'that lock'}: ` +
-      'call it in a @Locked method, in the body of run, or in handle.run.',
-    text ?? '',
-  );
+  const what =
+    `was called outside of ${text === undefined ? 'any lock' : 'that lock'}: ` +
+    'call it in a @Locked method, in the body of run, or in handle.run.';
+  throw new LockArgumentError(`currentLock(${text === undefined ? '' : JSON.stringify(text)}) ${what}`, text ?? '', {
+    message: `currentLock() ${what}`,
+  });
 }

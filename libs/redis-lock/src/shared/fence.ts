@@ -14,5 +14,6 @@ export function tokenOf(fence: Fence, resource: string): number {
     `"${resource}": the fencing token must be a positive integer (got ${String(token)}). Pass the lock handle or ` +
       'its fencingToken.',
     resource,
+    { message: 'The fencing token must be a positive integer. Pass the lock handle or its fencingToken.' },
   );
 }

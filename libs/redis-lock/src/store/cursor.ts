@@ -18,5 +18,6 @@ export function decodeCursor(cursor: string, isValid: (parts: readonly string[])
   throw new LockArgumentError(
     `list: option "cursor" must be the cursor of an earlier page (got ${shown}). Omit it to start over.`,
     'list',
+    { message: 'list: option "cursor" must be the cursor of an earlier page. Omit it to start over.' },
   );
 }

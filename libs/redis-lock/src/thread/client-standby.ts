@@ -7,6 +7,7 @@ import type { Login } from '../store/redis/ioredis/login.js';
 import type { ClientSource } from './messages.js';
 import { FIELD, type Slot } from './slots.js';
 import { StandbyThread } from './standby-thread.js';
+import { detailsOf } from '../shared/lock.errors.js';
 
 /**
  * The event loop counts as blocked after this long without a heartbeat, in ms. While a lock is held, the watchdog sends
@@ -69,8 +70,7 @@ export class ClientStandby implements Standby {
     this.joined = undefined;
     this.warnings.warn(
       'WATCHDOG_UNAVAILABLE',
-      'The watchdog thread is unavailable, so a blocked event loop can lose locks: ' +
-        `${reason instanceof Error ? reason.message : String(reason)}`,
+      'The watchdog thread is unavailable, so a blocked event loop can lose locks: ' + detailsOf(reason),
     );
   }
 }

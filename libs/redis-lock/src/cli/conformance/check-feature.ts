@@ -5,6 +5,7 @@ import type { Finding } from '../doctor/run-checks.js';
 import { TestLock, type ServerConnection } from './test-lock.js';
 import type { Feature } from './feature.js';
 import type { Protocol } from './published-scripts.js';
+import { detailsOf } from '../../shared/lock.errors.js';
 
 /** A rule of the protocol that doesn't hold, and why. */
 export interface BrokenRule {
@@ -70,7 +71,7 @@ function toOutcome({ supported, only, rules, broken, without }: FeatureResult): 
 
 /** Describes a failed assertion, or an error reply from Redis with its meaning if that is known. */
 function describeError(error: unknown): Omit<BrokenRule, 'rule'> {
-  const text = (error as Error).message.trim();
+  const text = detailsOf(error).trim();
   if (!(error instanceof AssertionError)) {
     const meaning = explainRedisError(error);
     return { why: meaning === undefined ? text : `${meaning} (${text})` };

@@ -2,6 +2,7 @@ import { isRefusal, notConnectedError } from '../../store/redis/errors/redis-err
 import { failWithExplanation, fail, pass, skip, type Check, type Outcome, type Setup } from './check.js';
 import { CHECKS } from './checks/index.js';
 import { NotReportedError, type Server } from './server.js';
+import { detailsOf } from '../../shared/lock.errors.js';
 
 /** A line of the report. */
 export interface Finding extends Outcome {
@@ -63,7 +64,7 @@ async function runSafely(run: () => Promise<Outcome | undefined>): Promise<Outco
   try {
     return (await run()) ?? skip('Not checked');
   } catch (error) {
-    const message = (error as Error).message.trim();
+    const message = detailsOf(error).trim();
     if (isRefusal(error) || error instanceof NotReportedError) return skip(`Not reported by Redis: ${message}`);
     // The role check has already reported this.
     if (/cluster support disabled/.test(message)) return skip('This Redis is not a Cluster');

@@ -13,7 +13,8 @@ export function createCommandTimeout(deadlines: Deadlines, commandTimeoutMs: num
 }
 
 export function commandTimeoutError(key: string, limitMs: number): LockUnavailableError {
-  return new LockUnavailableError(key, `Redis did not respond within ${Math.round(limitMs)} ms`);
+  const what = `Redis did not respond within ${Math.round(limitMs)} ms`;
+  return new LockUnavailableError(key, what, { summary: what });
 }
 
 /**

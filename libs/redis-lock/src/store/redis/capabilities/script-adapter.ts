@@ -73,7 +73,12 @@ export class ScriptAdapter {
     if (cause) throw toUnavailable(name, cause);
     if (this.capabilities !== used) return;
     if (!used.greedyTags || !name.includes('{')) throw toUnavailable(name, refusal);
-    throw new LockUnavailableError(name, BRACES, { cause: refusal, retryable: false, mayHaveRun: false });
+    throw new LockUnavailableError(name, BRACES, {
+      cause: refusal,
+      retryable: false,
+      mayHaveRun: false,
+      summary: BRACES,
+    });
   }
 
   /** A script has run, so the server responds: repeats a failed probe once. */

@@ -1,4 +1,4 @@
-import { isLockError, LockUnavailableError } from '../../../shared/lock.errors.js';
+import { detailsOf, isLockError, LockUnavailableError } from '../../../shared/lock.errors.js';
 import { unwrapScriptError } from './script-errors.js';
 
 /** One kind of Redis error reply: how its text begins, what it means, and how to handle it. */
@@ -108,6 +108,8 @@ const KNOWN_ERRORS: readonly KnownError[] = [
   permanent(/^NOAUTH /, 'Redis requires a password', 'add one to the connection'),
 ];
 
+const UNREACHABLE = 'Redis is unreachable';
+
 const REFUSED = permanent(/^[A-Z]+ /, 'Redis refused the command');
 
 const RECOVERING = /^(LOADING|READONLY|MASTERDOWN|CLUSTERDOWN|TRYAGAIN) /;
@@ -129,25 +131,26 @@ export function toUnavailable(key: string, error: unknown, disconnectCause?: Err
   if (error instanceof LockUnavailableError) return error;
   if (isDisconnectNoise(error)) {
     const why = disconnectCause ? `: ${disconnectCause.message}` : '';
-    return new LockUnavailableError(key, `Redis is unreachable (the connection was lost${why})`, {
+    return new LockUnavailableError(key, `${UNREACHABLE} (the connection was lost${why})`, {
       cause: disconnectCause,
+      summary: UNREACHABLE,
     });
   }
-  const text = toText(error);
+  const text = detailsOf(error);
   const known = findKnownError(text) ?? (REFUSED.begins.test(text) ? REFUSED : undefined);
-  if (!known) return new LockUnavailableError(key, `Redis is unreachable (${text})`, { cause: error });
+  if (!known) return new LockUnavailableError(key, `${UNREACHABLE} (${text})`, { cause: error, summary: UNREACHABLE });
   const { retryable, mayHaveRun } = known;
   const recovering = RECOVERING.test(unwrapScriptError(text)) || DEMOTED.test(text);
-  const options = { cause: error, retryable, mayHaveRun, recovering };
-  return new LockUnavailableError(key, `${explain(known)} (${text})`, options);
+  const options = { cause: error, retryable, mayHaveRun, recovering, summary: explain(known) };
+  return new LockUnavailableError(key, `${options.summary} (${text})`, options);
 }
 
 /** The error for a missing connection. It's always retryable, because connecting is retried forever. */
 export function notConnectedError(key: string, reason: unknown): LockUnavailableError {
-  const text = reason === undefined ? '' : ` (${toText(reason)})`;
-  const known = findKnownError(toText(reason));
-  const what = `${known ? explain(known) : 'Redis is unreachable'}${text}`;
-  return new LockUnavailableError(key, what, { cause: reason, mayHaveRun: false });
+  const text = reason === undefined ? '' : ` (${detailsOf(reason)})`;
+  const known = findKnownError(detailsOf(reason));
+  const summary = known ? explain(known) : UNREACHABLE;
+  return new LockUnavailableError(key, summary + text, { cause: reason, mayHaveRun: false, summary });
 }
 
 /** The error for a caller that timed out before the first connection was made, when nothing points to a fault. */
@@ -161,28 +164,33 @@ export function stillConnectingError(key: string): LockUnavailableError {
 /** The error if no node of a Cluster is known. A server that refuses to list the nodes is a permanent failure. */
 export function noClusterNodeError(key: string, reason: Error | undefined): LockUnavailableError {
   if (!reason) return stillConnectingError(key);
-  const text = toText(reason);
+  const text = detailsOf(reason);
   const refusal = isRefusal(reason) || NO_CLUSTER.begins.test(text) ? (findKnownError(text) ?? REFUSED) : undefined;
-  const what = `${refusal ? explain(refusal) : 'no Cluster node is reachable'} (${text})`;
-  return new LockUnavailableError(key, what, { cause: reason, mayHaveRun: false, retryable: !refusal });
+  const summary = refusal ? explain(refusal) : 'no Cluster node is reachable';
+  return new LockUnavailableError(key, `${summary} (${text})`, {
+    cause: reason,
+    mayHaveRun: false,
+    retryable: !refusal,
+    summary,
+  });
 }
 
 /** Explains an error reply of Redis, with its remedy. Returns undefined if the error isn't a reply. */
 export function explainRedisError(error: unknown): string | undefined {
-  const text = toText(error);
+  const text = detailsOf(error);
   const known = findKnownError(text) ?? (REFUSED.begins.test(text) ? REFUSED : undefined);
   return known && explain(known);
 }
 
 /** Whether Redis replied with an error that lasts until an operator fixes it, such as a wrong password. */
 export function isPermanentReply(error: unknown): boolean {
-  const text = toText(isLockError(error) ? error.cause : error);
+  const text = detailsOf(isLockError(error) ? error.cause : error);
   return findKnownError(text)?.retryable === false;
 }
 
 /** Whether the Redis user lacks a permission. */
 export function isDenied(error: unknown): boolean {
-  return DENIED.test(unwrapScriptError(toText(error)));
+  return DENIED.test(unwrapScriptError(detailsOf(error)));
 }
 
 /** The message of a server that refuses connections, for the log, with the remedy if one is known. */
@@ -214,7 +222,7 @@ export function isDisconnectNoise(error: unknown): boolean {
 
 /** Whether a script was refused before it ran, because its keys are in several slots. */
 export function isCrossSlot(error: unknown): boolean {
-  return CROSS_SLOT.begins.test(toText(error));
+  return CROSS_SLOT.begins.test(detailsOf(error));
 }
 
 /** An error reply of Redis, with the command that caused it. */
@@ -241,8 +249,4 @@ function explain({ meaning, remedy }: KnownError): string {
 
 function findKnownError(text: string): KnownError | undefined {
   return KNOWN_ERRORS.find(({ begins }) => begins.test(unwrapScriptError(text)));
-}
-
-function toText(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
