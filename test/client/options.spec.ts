@@ -37,7 +37,7 @@ describe('Input: options', () => {
       expect(error).toBeInstanceOf(LockArgumentError);
       expect(error).toMatchObject({ code: 'LOCK_ARGUMENT', key: 'order:42', httpStatus: 500 });
       expect(error).toHaveProperty('message', expect.stringContaining(`"${option}"`));
-      expect(error).toHaveProperty('message', expect.stringContaining('"order:42"'));
+      expect(error).toHaveProperty('details', expect.stringContaining('"order:42"'));
     }
     expect(await log.calls()).toEqual([]);
     expect(await fixture.redisKeys()).toEqual([]);
@@ -52,7 +52,7 @@ describe('Input: options', () => {
       const log = await fixture.commandLog();
       const error = await rejection(lock.extend(value as number));
       expect(error).toBeInstanceOf(LockArgumentError);
-      expect(error).toHaveProperty('message', expect.stringMatching(/"order:42".*"ttl"/s));
+      expect(error).toHaveProperty('details', expect.stringMatching(/"order:42".*"ttl"/s));
       expect(await log.calls()).toEqual([]);
       expect(lock.held).toBe(true);
       expect(await lock.release()).toBe('released');
@@ -97,7 +97,7 @@ describe('Input: options', () => {
     ]) {
       const error = await rejection((async () => call(client, given as never))());
       expect(error).toBeInstanceOf(LockArgumentError);
-      expect(error).toMatchObject({ message: expect.stringContaining(message as string) });
+      expect(error).toMatchObject({ details: expect.stringContaining(message as string) });
     }
     await fixture.expectNothingLeft();
   });
@@ -105,7 +105,7 @@ describe('Input: options', () => {
   test.each(['take', 'permits'])('rejects null for %s instead of using the default', async (option) => {
     const call = fixture.client().acquire('order', { permits: 2, [option]: null });
     expect(await rejection(call)).toMatchObject({
-      message: expect.stringMatching(`option "${option}" must be .*\\(got null\\)`),
+      details: expect.stringMatching(`option "${option}" must be .*\\(got null\\)`),
     });
   });
 

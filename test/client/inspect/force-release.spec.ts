@@ -136,7 +136,7 @@ describeWithRedis('forceRelease', () => {
     expect(await admin.forceRelease('order', { member, by: 'ann' })).toEqual({ released: [], removed: [member] });
     for (const error of await Promise.all(waiting)) {
       const message = expect.stringContaining('ann removed this caller from the queue with "forceRelease"');
-      expect(error).toMatchObject({ code: 'LOCK_BUSY', message });
+      expect(error).toMatchObject({ code: 'LOCK_BUSY', details: message });
     }
     expect(await queueOf(fixture, 'order')).toEqual([]);
     expect(lock.held).toBe(true);
@@ -190,7 +190,7 @@ describeWithRedis('forceRelease', () => {
   ])('rejects the options %j', async (options: object, message) => {
     expect(await rejection(fixture.client().forceRelease('order', options))).toMatchObject({
       code: 'LOCK_ARGUMENT',
-      message: expect.stringMatching(message),
+      details: expect.stringMatching(message),
     });
   });
 });

@@ -166,7 +166,7 @@ describeWithRedis('inspect', () => {
     const error = {
       code: 'LOCK_UNAVAILABLE',
       retryable: false,
-      message: expect.stringContaining(`stored as "${name}"`),
+      details: expect.stringContaining(`stored as "${name}"`),
     };
     expect(await rejection(client.inspect('order'))).toMatchObject(error);
     expect(await rejection(client.forceRelease('order'))).toMatchObject(error);

@@ -157,7 +157,7 @@ describeWithRedis('list', () => {
   ])('rejects the options %j', async (options: ListOptions, message) => {
     expect(await rejection(fixture.client().list(options))).toMatchObject({
       code: 'LOCK_ARGUMENT',
-      message: expect.stringMatching(message),
+      details: expect.stringMatching(message),
     });
   });
 
@@ -174,7 +174,7 @@ describeWithRedis('list', () => {
     const waiting = fixture.client().acquire('order', { wait: '1m' });
     await untilQueued(fixture, 'order', 1);
     expect(await client.inspect('order')).toMatchObject({ holders: [{ token: lock.fencingToken }], waiting: 1 });
-    const error = { code: 'LOCK_UNAVAILABLE', retryable: false, message: expect.stringMatching(/SCAN.*permissions/) };
+    const error = { code: 'LOCK_UNAVAILABLE', retryable: false, details: expect.stringMatching(/SCAN.*permissions/) };
     expect(await rejection(client.list())).toMatchObject(error);
     expect((await admin.list()).locks).toMatchObject([{ key: 'order' }]);
     expect((await client.forceRelease('order')).released).toHaveLength(1);

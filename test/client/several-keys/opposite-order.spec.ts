@@ -45,29 +45,29 @@ describe('A caller that waits for one lock while it holds another', () => {
     const [first] = outcomes.filter(({ status }) => status === 'rejected');
     const { reason } = first as PromiseRejectedResult;
     expect(reason).toBeInstanceOf(LockTimeoutError);
-    const { key, holding, message } = reason as LockTimeoutError;
+    const { key, holding, details } = reason as LockTimeoutError;
     expect([key, ...holding].sort()).toEqual(['a', 'b']);
-    expect(message).toContain(
+    expect(details).toContain(
       `while holding "${holding[0]}"${TOGETHER(`both at once with run(['${holding[0]}', '${key}'], …)`)}`,
     );
   });
 
   test('gets an error that names the enclosing locks once each, outermost first', async () => {
-    const { holding, message } = await timeoutErrorOf(async (client) =>
+    const { holding, details } = await timeoutErrorOf(async (client) =>
       client.run('a', async () =>
         client.run(['x', 'a'], async () => client.run('a', async () => client.run('b', () => 1, BRIEFLY))),
       ),
     );
     expect(holding).toEqual(['a', 'x']);
-    expect(message).toContain(`while holding "a" and "x"${TOGETHER("all at once with run(['a', 'x', 'b'], …)")}`);
+    expect(details).toContain(`while holding "a" and "x"${TOGETHER("all at once with run(['a', 'x', 'b'], …)")}`);
   });
 
   test('gets a hint to take all keys at once if it waits for several', async () => {
-    const { key, holding, message, waitedMs } = await timeoutErrorOf(async (client) =>
+    const { key, holding, details, waitedMs } = await timeoutErrorOf(async (client) =>
       client.run('a', async () => client.run(['d', 'b'], () => 1, BRIEFLY)),
     );
     expect([key, holding]).toEqual(['b', ['a']]);
-    expect(message).toContain(`while holding "a"${TOGETHER("all at once with run(['a', 'd', 'b'], …)")}`);
+    expect(details).toContain(`while holding "a"${TOGETHER("all at once with run(['a', 'd', 'b'], …)")}`);
     expect(waitedMs).toBeGreaterThanOrEqual(49);
   });
 
@@ -79,7 +79,7 @@ describe('A caller that waits for one lock while it holds another', () => {
     ['an idempotent call', async (client) => client.idempotent('a', async () => client.run('b', () => 1, BRIEFLY))],
     ['a scheduled task', async (client) => client.guard('a', async () => client.run('b', () => 1, BRIEFLY))()],
   ])('gets a hint to keep one order if the locks cannot be taken together: %s', async (_, work) => {
-    expect((await timeoutErrorOf(work)).message).toMatch(
+    expect((await timeoutErrorOf(work)).details).toMatch(
       /while holding "(scheduler:)?a"\. Always take them in the same order: two/,
     );
   });
@@ -111,9 +111,9 @@ describe('A caller that waits for one lock while it holds another', () => {
         }),
     ],
   ])('gets no hint about other locks if it %s', async (_, work) => {
-    const { holding, message } = await timeoutErrorOf(work);
+    const { holding, details } = await timeoutErrorOf(work);
     expect(holding).toEqual([]);
-    expect(message).toMatch(/1 caller is waiting for it\. Raise "wait"/);
+    expect(details).toMatch(/1 caller is waiting for it\. Raise "wait"/);
   });
 });
 

@@ -4,6 +4,7 @@ import { expectBetween } from '../../support/bounds.js';
 import { rejection, timed } from '../../support/outcomes.js';
 import { RecordedTelemetry } from '../../support/recorded-telemetry.js';
 import { VirtualFixture, type Backend } from '../../support/virtual/virtual-fixture.js';
+import type { LockError } from 'nestjs-redis-lock/core';
 
 const codeOf = async (call: Promise<unknown>): Promise<string> =>
   call.then(
@@ -77,7 +78,7 @@ describe.each<Backend>(['redis', 'memory'])('On %s,', (backend) => {
         const readers = burst(client, 8, 'doc', options);
         await fixture.sleep(10);
         const { result, ms } = await timed(async () => rejection(client.acquire('doc', options)));
-        expect([(result as Error).message, ms]).toEqual([expect.stringContaining('2 callers in this process'), 0]);
+        expect([(result as LockError).details, ms]).toEqual([expect.stringContaining('2 callers in this process'), 0]);
         await writer.release();
         expect(await readers).toMatchObject({ ran: 2, most: 2 });
         await fixture.expectNothingLeft();

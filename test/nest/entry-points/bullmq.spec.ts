@@ -48,8 +48,11 @@ describeWithRedis('A locked BullMQ processor', () => {
     const elsewhere = await fixture.lockElsewhere('order:7');
     const once = await queue.add('order', { id: 7 });
     expect(await rejection(once.waitUntilFinished(events))).toMatchObject({
-      message: expect.stringContaining('Lock "order:7" is busy'),
+      message: expect.stringContaining('The lock is busy'),
     });
+    expect((await queue.getJob(once.id ?? ''))?.stacktrace).toEqual([
+      expect.stringContaining('Lock "order:7" is busy'),
+    ]);
     const other = await queue.add('order', { id: 8 });
     expect(await other.waitUntilFinished(events)).toBe('8 under order:8');
 

@@ -75,7 +75,12 @@ describeWithRedis('A locked @OnEvent listener', () => {
     await fixture.lockElsewhere('order:7');
     await emit(event, 7);
     expect(seen).toEqual([]);
-    expect(fixture.logs.of('error')).toEqual([expect.stringContaining('Lock "order:7" is busy')]);
+    expect(fixture.logs.lines.filter(({ level }) => level === 'error')).toMatchObject([
+      {
+        message: expect.stringContaining('The lock is busy'),
+        stack: expect.stringContaining('Lock "order:7" is busy'),
+      },
+    ]);
     await emit(event, 8);
     expect(seen).toEqual(['8 under order:8']);
   });

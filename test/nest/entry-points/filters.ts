@@ -2,7 +2,7 @@ import { Catch, type ArgumentsHost, type RpcExceptionFilter, type WsExceptionFil
 import { LockError } from 'nestjs-redis-lock';
 import { throwError, type Observable } from 'rxjs';
 
-/** The fields that are safe for a client. The original message isn't, because it names the key and its holder. */
+/** The fields that are safe for a client. The whole error isn't, because it has the key and its holder. */
 function toClientError({ code, httpStatus }: LockError) {
   const busy = code === 'LOCK_BUSY' || code === 'LOCK_TIMEOUT';
   return { code, httpStatus, message: busy ? 'Busy, please try again' : 'Could not be done' };

@@ -271,7 +271,7 @@ describeWithRedis('The key of @Locked', () => {
     const service = (await fixture.module({ providers: [Failing] })).get(Failing);
     const thrown = await rejection(service.buy(1));
     expect(thrown).toBeInstanceOf(LockArgumentError);
-    expect(thrown).toMatchObject({ cause, message: expect.stringMatching(/Failing\.buy.*no user/) });
+    expect(thrown).toMatchObject({ cause, details: expect.stringMatching(/Failing\.buy.*no user/) });
     expect(await rejection(service.buy(0))).toMatchObject({
       message: expect.stringMatching(/Failing\.buy.*undefined/),
     });

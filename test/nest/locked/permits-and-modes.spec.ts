@@ -109,7 +109,7 @@ describeWithRedis('@Locked with permits and modes', () => {
     });
     expect(await rejection(reports.correct('acme'))).toMatchObject({
       code: 'LOCK_ARGUMENT',
-      message: expect.stringContaining('a read lock cannot be upgraded to a write lock'),
+      details: expect.stringContaining('a read lock cannot be upgraded to a write lock'),
     });
     expect(await fixture.isLocked('catalogue:acme')).toBe(false);
   });

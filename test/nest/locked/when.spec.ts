@@ -138,7 +138,7 @@ describeWithRedis('The option "when" of @Locked', () => {
     const thrown = await rejection(orders.throws());
     expect(thrown).toBeInstanceOf(LockArgumentError);
     expect(thrown).toMatchObject({
-      message: '@Locked on Orders.throws: option "when" failed: order is undefined',
+      details: '@Locked on Orders.throws: option "when" failed: order is undefined',
       cause,
     });
     const calls = { 'a promise': async () => orders.promises(), undefined: async () => orders.forgets() };

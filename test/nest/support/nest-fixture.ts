@@ -10,6 +10,7 @@ import {
   type LockHandle,
   type RedisLockModuleOptions,
 } from 'nestjs-redis-lock';
+import { detailsOf } from '../../../libs/redis-lock/src/shared/lock.errors.js';
 import { ClientFixture } from '../../support/client-fixture.js';
 import { newRedis, LONG_COMMAND_TIMEOUT, sharedRedisUrl } from '../../support/redis.js';
 import { isTaskRecord } from '../../support/task-records.js';
@@ -139,7 +140,7 @@ export class NestFixture extends ClientFixture {
 
 /** A logger that records its messages. */
 export class Logs implements LoggerService {
-  readonly lines: { level: string; message: string }[] = [];
+  readonly lines: { level: string; message: string; stack?: unknown }[] = [];
 
   log(message: unknown): void {
     this.add('log', message);
@@ -149,8 +150,12 @@ export class Logs implements LoggerService {
     this.add('warn', message);
   }
 
-  error(message: unknown): void {
-    this.add('error', message);
+  error(message: unknown, ...rest: unknown[]): void {
+    this.add(
+      'error',
+      message,
+      rest.find((part) => /\n +at /.test(String(part))),
+    );
   }
 
   of(level: string): string[] {
@@ -161,8 +166,8 @@ export class Logs implements LoggerService {
     this.add('debug', message);
   }
 
-  private add(level: string, message: unknown): void {
-    this.lines.push({ level, message: message instanceof Error ? message.message : String(message) });
+  private add(level: string, message: unknown, stack?: unknown): void {
+    this.lines.push({ level, message: detailsOf(message), stack });
   }
 }
 

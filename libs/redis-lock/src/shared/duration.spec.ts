@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { MAX_DURATION_MS, parseDuration } from './duration.js';
 import { LockArgumentError } from './lock.errors.js';
+import { withDetails } from '../../../../test/support/with-details.js';
 
 describe('parseDuration', () => {
   const parse = (value: unknown, min = 0, infinite = false): number =>
@@ -38,7 +39,7 @@ describe('parseDuration', () => {
     true,
   ])('rejects %p', (value) => {
     expect(() => parse(value)).toThrow(LockArgumentError);
-    expect(() => parse(value)).toThrow(/Lock "order": option "ttl"/);
+    expect(() => parse(value)).toThrow(withDetails(/Lock "order": option "ttl"/));
   });
 
   test('enforces the minimum', () => {

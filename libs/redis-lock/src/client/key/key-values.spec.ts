@@ -3,6 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import { toTemplateSyntax } from './foreign-placeholders.js';
 import { FORMATS, KeyTemplate } from './key-template.js';
 import { LockKey, lockKey } from './lock-key.js';
+import { withDetails } from '../../../../../test/support/with-details.js';
 
 const UUID = '3f2b8c1e-9d4a-4b7e-a1c0-5e6f7a8b9c0d';
 const HEX = '507f1f77bcf86cd799439011';
@@ -34,7 +35,7 @@ describe.each(Object.entries(FORMATS))('The format :%s', (name, { accepts, toCod
 });
 
 test.each([UUID.replaceAll('-', ''), `${UUID}\n`, `{${UUID}}`, 7])(':uuid rejects %p', (value) => {
-  expect(() => fill('k:<id:uuid>', value)).toThrow('which is not a UUID');
+  expect(() => fill('k:<id:uuid>', value)).toThrow(withDetails('which is not a UUID'));
 });
 
 test.each(['ObjectId', 'ObjectID'])(
@@ -54,7 +55,9 @@ test('the label of a plain key drops its ids, but keeps the whole namespace', ()
 test.each(['', ':int', ':uuid', ':lower'])(
   'a huge value of <id%s> is rejected without being escaped, in a short message',
   (type) => {
-    expect(() => fill(`k:<id${type}>`, ':'.repeat(1e6))).toThrow(/^.{1,100}the key is 1000002 bytes.{1,100}$/);
+    expect(() => fill(`k:<id${type}>`, ':'.repeat(1e6))).toThrow(
+      withDetails(/^.{1,100}the key is 1000002 bytes.{1,100}$/),
+    );
     expect(() => fill(`k:<id${type}>`, ' '.repeat(1e6))).toThrow(/^.{1,300}$/);
   },
 );

@@ -422,7 +422,7 @@ describe('coalesce', () => {
     ])('%s', async (_, call, message) => {
       const { client, link } = fixture.client();
       const error = await rejection(call(client));
-      expect(error).toMatchObject({ code: 'LOCK_ARGUMENT', message: expect.stringContaining(message) });
+      expect(error).toMatchObject({ code: 'LOCK_ARGUMENT', details: expect.stringContaining(message) });
       expect(link.acquires).toEqual([]);
     });
 
