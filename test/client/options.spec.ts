@@ -4,6 +4,7 @@ import { expectBetween, certain } from '../support/bounds.js';
 import { connected } from '../support/connected.js';
 import { rejection } from '../support/outcomes.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
+import { withDetails } from '../support/with-details.js';
 
 /** The value of the literal 1.5e400. */
 const tooLarge = Infinity;
@@ -123,7 +124,7 @@ describe('Input: options', () => {
   test('an error names the client for a client option, and the lock for a call option', async () => {
     expect(() => createLockClient({ store: 'memory', ttl: -1 })).toThrow(/^createLockClient: option "ttl" must be /);
     await expect(fixture.client().acquire('order', { ttl: -1 })).rejects.toThrow(
-      /^Lock "order": option "ttl" must be /,
+      withDetails(/^Lock "order": option "ttl" must be /),
     );
   });
 

@@ -3,7 +3,7 @@ import type { AccessOptions, LockOptions } from './lock-options.js';
 import type { LockKey } from '../key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { assertAllowedAt } from './option-table.js';
-import { throwInvalidOption, assertOptionsObject } from '../../shared/invalid-option.js';
+import { throwInvalidOption, assertOptionsObject, subjectOf } from '../../shared/invalid-option.js';
 
 /** Options of an idempotent call: those of its lock, and how its result is stored. */
 export interface IdempotentOptions extends AccessOptions {
@@ -47,9 +47,9 @@ export function splitIdempotentOptions(
 ): ResultSettings & { readonly lockOptions: LockOptions } {
   const lock = String(key);
   assertSingleKey(key, `Idempotent call "${lock}"`);
-  assertOptionsObject(options, `Lock "${lock}"`);
+  assertOptionsObject(options, subjectOf(lock));
   const { keep = DEFAULT_KEEP_MS, maxBytes = DEFAULT_MAX_BYTES, ...lockOptions } = options;
-  assertAllowedAt(lockOptions, 'idempotent', `Lock "${lock}"`, lock);
+  assertAllowedAt(lockOptions, 'idempotent', subjectOf(lock), lock);
   if (!Number.isSafeInteger(maxBytes) || maxBytes < 1 || maxBytes > MAX_BYTES_LIMIT) {
     throwInvalidOption('maxBytes', maxBytes, `a whole number from 1 to ${MAX_BYTES_LIMIT}`, lock);
   }
