@@ -93,7 +93,7 @@ describeWithRedisServer('On the command line', () => {
     expect(code).toBe(0);
     await expect(lost).resolves.toMatchObject({
       reason: 'forced',
-      message: expect.stringContaining('ops: incident 12'),
+      details: expect.stringContaining('ops: incident 12'),
     });
     expect((await Promise.all(waiters))[0]?.held).toBe(true);
   });

@@ -145,7 +145,7 @@ describe('A call that its holder does not await', () => {
     expect(endings).toMatchObject([
       { outcome: 'ran' },
       { outcome: { code: 'LOCK_TIMEOUT' } },
-      { outcome: { code: 'LOCK_BUSY', message: expect.stringContaining('"maxWaiters" is 2') }, ms: at(0) },
+      { outcome: { code: 'LOCK_BUSY', details: expect.stringContaining('"maxWaiters" is 2') }, ms: at(0) },
       { outcome: 'ran' },
     ]);
   });

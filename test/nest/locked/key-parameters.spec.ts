@@ -273,7 +273,7 @@ describeWithRedis('The key of @Locked', () => {
     expect(thrown).toBeInstanceOf(LockArgumentError);
     expect(thrown).toMatchObject({ cause, details: expect.stringMatching(/Failing\.buy.*no user/) });
     expect(await rejection(service.buy(0))).toMatchObject({
-      message: expect.stringMatching(/Failing\.buy.*undefined/),
+      details: expect.stringMatching(/Failing\.buy.*undefined/),
     });
   });
 });

@@ -7,6 +7,7 @@ import {
   Locked,
   LockArgumentError,
   LockedHandler,
+  type LockError,
 } from 'nestjs-redis-lock';
 import { lastValueFrom, Observable, toArray } from 'rxjs';
 import { recordEvents, rejection, thrownBy } from '../../support/outcomes.js';
@@ -145,7 +146,7 @@ describeWithRedis('The option "when" of @Locked', () => {
     for (const [gave, call] of Object.entries(calls)) {
       const error = await rejection(call());
       expect(error).toBeInstanceOf(LockArgumentError);
-      expect((error as Error).message).toMatch(
+      expect((error as LockError).details).toMatch(
         new RegExp(`"when" must return true or false synchronously \\(got ${gave}\\)`),
       );
     }
