@@ -26,7 +26,7 @@ function unavailable({ says, ...fields }: Expected): object {
     httpStatus: 503,
     key: 'order',
     ...fields,
-    message: expect.stringMatching(says),
+    details: expect.stringMatching(says),
   };
 }
 

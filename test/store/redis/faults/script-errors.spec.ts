@@ -35,7 +35,7 @@ describeWithRedisServer('An error inside a script', () => {
     replaceScripts(lua, spared);
     const calls = [lock.extend(), permit.extend(), client.isLocked('order'), client.tryAcquire('free'), client.list()];
     for (const error of await Promise.all(calls.map(rejection)))
-      expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', message: expect.stringContaining(words) });
+      expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', details: expect.stringContaining(words) });
     jest.restoreAllMocks();
     expect([lock.held, permit.held]).toEqual([true, true]);
     expect([await lock.release(), await permit.release()]).toEqual(['released', 'released']);

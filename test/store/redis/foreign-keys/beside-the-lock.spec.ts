@@ -36,7 +36,7 @@ describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
       const before = await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)));
       expect(await rejection(other.tryAcquire('a'))).toBeInstanceOf(LockUnavailableError);
       for (const lock of locks) expect(['released', 'kept']).toContain(await lock.release());
-      expect(await next).toMatchObject({ message: expect.stringContaining(`stored as "${queues[0]}" in Redis`) });
+      expect(await next).toMatchObject({ details: expect.stringContaining(`stored as "${queues[0]}" in Redis`) });
       expect(await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)))).toEqual(before);
       for (const key of ['a', 'c', 'd', 'e']) expect(await other.isLocked(key)).toBe(false);
       // Who leaves without having had anything takes nothing out of it either.
@@ -100,7 +100,7 @@ describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
     for (const error of await Promise.all(waiting)) {
       expect(error).toBeInstanceOf(LockUnavailableError);
       expect(error).toHaveProperty(
-        'message',
+        'details',
         expect.stringContaining(`stored as "${fence}" in Redis: a string that is`),
       );
     }
@@ -134,7 +134,7 @@ describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
       const error = await rejection(client.idempotent('k', () => 'ran', { wait: '1m' }));
       expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', retryable: false });
       expect(error).toHaveProperty(
-        'message',
+        'details',
         expect.stringMatching(
           /something else is stored.*followed by ":answer"\); it may be a live lock, so delete it only/,
         ),
@@ -185,7 +185,7 @@ describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
       for (const write of writes) {
         expect(await rejection(write())).toMatchObject({
           code: 'LOCK_UNAVAILABLE',
-          message: expect.stringContaining(`"${key}" in Redis does not contain a fencing token`),
+          details: expect.stringContaining(`"${key}" in Redis does not contain a fencing token`),
         });
       }
       expect([await redis.get('value'), await snapshot(redis, key)]).toEqual(['before', before]);

@@ -94,7 +94,7 @@ describeWithRedisServer("Foreign data in a lock's key", () => {
     const waiting = rejection(other.acquire('k', { wait: '1m' }));
     await untilQueued(fixture, 'k', 1);
     await fixture.redis.set(fixture.redisKey('k'), 'a text');
-    expect(await waiting).toMatchObject({ code: 'LOCK_UNAVAILABLE', message: expect.stringContaining('a string') });
+    expect(await waiting).toMatchObject({ code: 'LOCK_UNAVAILABLE', details: expect.stringContaining('a string') });
   });
 
   test.each(FOREIGN_VALUES)(
@@ -135,7 +135,7 @@ describeWithRedisServer("Foreign data in a lock's key", () => {
     const permit = await client.semaphore('shared', { permits: 2 }).acquire();
     const lock = await client.acquire('plain');
     const message = expect.stringContaining('a lock of another kind (plain, semaphore or read/write) is stored');
-    const told = { code: 'LOCK_UNAVAILABLE', retryable: false, message };
+    const told = { code: 'LOCK_UNAVAILABLE', retryable: false, details: message };
     expect(await rejection(client.acquire('shared'))).toMatchObject(told);
     expect(await rejection(client.readWrite('plain').read.acquire())).toMatchObject(told);
     expect([await permit.release(), await lock.release()]).toEqual(['released', 'released']);

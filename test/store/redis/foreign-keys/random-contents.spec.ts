@@ -97,7 +97,7 @@ describeWithRedisServer("Random data in a lock's keys", () => {
     const isTouched = mustBeTold && !before?.equals(await fixture.redis.dumpBuffer(stored));
     if (isTouched) return [`${name} has written to it`];
     const isTold = String(error).includes('something else is stored');
-    const isClear = error instanceof LockError && !/user_script|WRONGTYPE|\bERR\b/.test(error.message);
+    const isClear = error instanceof LockError && !/user_script|WRONGTYPE|\bERR\b/.test(error.details);
     return isClear && (isTold || !mustBeTold) ? [] : [`${name}: ${String(error)}`];
   }
 

@@ -62,7 +62,7 @@ describeWithRedisServer("Foreign data in Redlock's keys", () => {
       );
       const error = await rejection(other.acquire('k', { wait: '1m' }));
       expect(error).toHaveProperty(
-        'message',
+        'details',
         expect.stringContaining(`stored as "${key}" in Redis: ${what}; it may be a live lock, so delete it only`),
       );
       expect(await lock.release()).toBe('released');

@@ -37,7 +37,7 @@ describeWithRedisServer("Foreign data that looks like the library's but has no e
       /something else is stored as ".*" in Redis: .* (without an expiry|not a fencing token)/,
     );
     for (const error of errors) expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', retryable: false, what });
-    expect(warnings).toEqual([`[COMMAND_REFUSED] ${(errors[0] as Error).message}`]);
+    expect(warnings).toEqual([`[COMMAND_REFUSED] ${(errors[0] as { details: string }).details}`]);
     expect([await fixture.redis.dump(key), await fixture.redis.pttl(key)]).toEqual([before, -1]);
   });
 });

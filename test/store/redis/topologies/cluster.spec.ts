@@ -82,7 +82,7 @@ describeWithRedisServer('A Cluster', () => {
       const error = await rejection(client.acquire('order', { wait: '1m' }));
       expect(error).toBeInstanceOf(LockUnavailableError);
       expect(error).toHaveProperty(
-        'message',
+        'details',
         expect.stringContaining(`stored as "${fence}" in Redis: a string that is no`),
       );
       expect(await node.get(fence)).toBe('a text');
@@ -147,7 +147,7 @@ describeWithRedisServer('A Cluster', () => {
     );
     const lock = physicalKey(fixture.prefix, 'first');
     const asked = servers.run(renewScript, 'first', [lock], ['nobody#1/1', 1_000]);
-    expect(await rejection(asked)).toMatchObject({ message: expect.stringContaining('the client was closed') });
+    expect(await rejection(asked)).toMatchObject({ details: expect.stringContaining('the client was closed') });
     await closing;
     // The sockets of its nodes may still say that they are closed when it has ended.
     expect(topology.status).toMatch(/^(end|close)$/);

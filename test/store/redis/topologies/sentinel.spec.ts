@@ -11,6 +11,7 @@ import { ClientFixture } from '../../../support/client-fixture.js';
 import { describeWithRedisServer, newRedis, uniquePrefix } from '../../../support/redis.js';
 import { eachCommand, opened, testStoreContract } from '../../contract/run-contract.js';
 import { Crowd } from './crowd.js';
+import { withDetails } from '../../../support/with-details.js';
 
 describeWithRedisServer('A master with replicas and Sentinels', () => {
   let group: Awaited<ReturnType<typeof startSentinelGroup>>;
@@ -67,7 +68,7 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
       await waitFor(() => fixture.warnings.length > 0);
       expect(fixture.warnings).toEqual([expect.stringMatching(/^\[REDIS_UNREACHABLE\] Redis is unreachable/)]);
       expect(fixture.warnings).toEqual([expect.stringMatching(says)]);
-      await expect(client.acquire('order', { wait: 0 })).rejects.toThrow(says);
+      await expect(client.acquire('order', { wait: 0 })).rejects.toThrow(withDetails(says));
       await client.close();
     };
     await askedFor(
