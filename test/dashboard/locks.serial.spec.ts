@@ -101,7 +101,7 @@ describeWithRedis('The list of locks', () => {
       expect(verdict).toContain(`${SHOWN.key} has been held for 2 minutes by ${SHOWN.holder}`);
       await page.getByRole('link', { name: 'Processes' }).click();
       await rowOf(page, SHOWN.holder).getByRole('link', { name: SHOWN.key }).click();
-      expect(await textOf(page.getByRole('heading', { level: 1 }))).toBe(SHOWN.key);
+      expect(await textOf(page.getByRole('heading', { level: 1, name: SHOWN.key }))).toBe(SHOWN.key);
       await page.getByRole('button', { name: `Release the lock of ${SHOWN.holder}` }).click();
       const dialog = page.getByRole('dialog', { name: `Take the lock away from ${SHOWN.holder}?` });
       expect(await textOf(dialog.locator('.key'))).toBe(SHOWN.key);

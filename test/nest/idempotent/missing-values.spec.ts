@@ -104,11 +104,17 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect([await orders.both(undefined), await orders.both('a')]).toEqual(['run 1', 'run 2']);
   });
 
-  test('accepts a call that has any one value', async () => {
+  test('accepts a call that has any one value, and warns once if it lacks the last', async () => {
     const orders = await start();
     expect([await orders.optional('ann'), await orders.optional('ann')]).toEqual(['run 1', 'run 1']);
     expect([await orders.scoped(null, 'a'), await orders.scoped(null, 'a')]).toEqual(['run 2', 'run 2']);
-    expect(warnings()).toEqual([]);
+    expect(warnings()).toEqual([expect.stringMatching(/^\[IDEMPOTENT_VALUE_MISSING].*Orders.optional: /)]);
+  });
+
+  test("refuses a call that lacks the last value if the code is set to 'throw'", async () => {
+    const lock = { warnings: { IDEMPOTENT_VALUE_MISSING: 'throw' } } as const;
+    const orders = (await fixture.module({ providers: [Orders], lock })).get(Orders);
+    expect(await rejection(orders.optional('ann'))).toMatchObject(REFUSED);
   });
 
   test.each(['pay:undefined', 'undefined:7', 'pay:{undefined}:7', 'pay-undefined', 'undefined'])(

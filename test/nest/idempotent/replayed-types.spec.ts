@@ -81,6 +81,23 @@ function dtoThat(rule: PropertyDecorator, field: string): object {
 const [withPin, withTan] = [dtoThat(Exclude(), 'pin'), dtoThat(Exclude(), 'tan')];
 const twins = [({ value }: { value: unknown }) => value, () => '****'].map((mask) => dtoThat(Transform(mask), 'iban'));
 
+/** Each call derives another class of the same name, as a mixin or `OmitType` does. */
+function listOf(item: new () => object, items: object[]): object {
+  class List {
+    @Type(() => item) items = items;
+  }
+  return new List();
+}
+const lists = [User, Closed, Closed].map((item) => listOf(item, [{ id: 1, password: 'secret', note: 'shown' }]));
+
+class Envelope {
+  constructor(private readonly user: User) {}
+
+  toJSON(): object {
+    return this.user;
+  }
+}
+
 describeWithRedis("Behind Nest's serializer, the repeat of an idempotent call on another node", () => {
   const fixture = NestFixture.use();
 
@@ -118,9 +135,18 @@ describeWithRedis("Behind Nest's serializer, the repeat of an idempotent call on
     ['plain data under @Type', new Team(), { lead: { id: 2 } }],
     ['a class that hides all other fields', new Closed(), { id: 1 }],
     ['an entity that serializes itself', new Price(), { cents: 12.5 }],
+    [
+      'classes that one mixin has derived',
+      lists,
+      [{ items: [{ id: 1, note: 'shown' }] }, { items: [{ id: 1 }] }, { items: [{ id: 1 }] }],
+    ],
     ['classes with one name and different rules', [withPin, withTan], [{ id: 1 }, { id: 1 }]],
   ])('gets the first response for %s', async (_, result, json) => {
     expect((await twice(result)).map((response) => response.json)).toEqual([json, json]);
+  });
+
+  test('hides the fields of an entity that a toJSON returns', async () => {
+    expect((await twice(new Envelope(new User())))[1]?.json).toEqual(SHOWN);
   });
 
   const REFUSED = { status: 409, json: { error: 'LOCK_ANSWER_NOT_KEPT' } };

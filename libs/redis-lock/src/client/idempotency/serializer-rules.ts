@@ -1,4 +1,5 @@
 import * as nodeModule from 'node:module';
+import { isDeepStrictEqual } from 'node:util';
 
 /** A class, by what class-transformer reads of it. */
 export interface Class {
@@ -7,6 +8,8 @@ export interface Class {
 }
 
 interface Rule {
+  readonly transformFn?: unknown;
+  readonly typeFunction?: () => Class | undefined;
   readonly options?: { readonly groups?: unknown; readonly since?: unknown; readonly until?: unknown };
 }
 
@@ -54,6 +57,23 @@ export class SerializerRules {
     return rules;
   }
 
+  /** The names of the classes that the `@Type` rules of a class lead to. They tell the products of a mixin apart. */
+  targetsOf(type: Class): string[] {
+    return [...this.of(type).values()].flat().flatMap((rule) => targetOf(rule)?.name ?? []);
+  }
+
+  /** Whether two classes have the same code and rules, as those that `OmitType` derives from one class can. */
+  areAlike(one: Class, other: Class): boolean {
+    const describe = (type: Class): unknown[] => [
+      Function.prototype.toString.call(type),
+      [...this.of(type)].map(([name, all]) => [
+        name,
+        all.map((rule) => [rule.options, rule.transformFn, targetOf(rule)]),
+      ]),
+    ];
+    return isDeepStrictEqual(describe(one), describe(other));
+  }
+
   /** Whether the result of an instance's `toJSON` is what the serializer would make of it, under any options. */
   areAppliedIn(json: object, instance: object, type: Class): boolean {
     const rules = [...this.of(type).values()].flat();
@@ -64,5 +84,14 @@ export class SerializerRules {
     } catch {
       return false;
     }
+  }
+}
+
+function targetOf({ typeFunction }: Rule): Class | undefined {
+  try {
+    return typeFunction?.();
+  } catch {
+    // It needs the value, and stands for whichever class it then picks.
+    return typeFunction;
   }
 }
