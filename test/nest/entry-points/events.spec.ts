@@ -36,12 +36,6 @@ class Listeners {
   async skipping(event: OrderPaid): Promise<void> {
     this.seen.push(`${event.id} under ${currentLock().key}`);
   }
-
-  @OnEvent('handler')
-  @LockedHandler('order:<data.id>', { wait: 0 })
-  async handler(event: OrderPaid): Promise<void> {
-    this.seen.push(`${event.id} without a lock`);
-  }
 }
 
 const EVENTS = ['above', 'below', 'throwing', 'skipping'];
@@ -100,10 +94,15 @@ describeWithRedis('A locked @OnEvent listener', () => {
     expect(fixture.logs.of('error')).toEqual([]);
   });
 
-  test('takes no lock with @LockedHandler, because Nest runs no interceptors there', async () => {
-    const { emit, seen } = await start();
-    await fixture.lockElsewhere('order:7');
-    await emit('handler', 7);
-    expect(seen).toEqual(['7 without a lock']);
+  test('is refused at startup with @LockedHandler, because Nest runs no interceptors there', async () => {
+    @Injectable()
+    class Handlers {
+      @OnEvent('handler')
+      @LockedHandler('order:<data.id>')
+      async handle(): Promise<void> {}
+    }
+    await expect(fixture.module({ providers: [Handlers] })).rejects.toMatchObject({
+      warning: 'HANDLER_NOT_INTERCEPTED',
+    });
   });
 });

@@ -207,7 +207,8 @@ describeWithRedis('A lock decorator', () => {
     });
 
     test(`is inherited as @LockedHandler on ${platform}, but lost in an override, as @Get is`, async () => {
-      const server = await fixture.server({ controllers: [Inherits, Overrides, RequestScoped], platform });
+      const lock = { warnings: { HANDLER_NOT_INTERCEPTED: 'off' } } as const;
+      const server = await fixture.server({ controllers: [Inherits, Overrides, RequestScoped], platform, lock });
       expect((await server.get('/inherits/7')).status).toBe(200);
       expect((await server.get('/request-scoped/7')).status).toBe(200);
       await fixture.lockElsewhere('order:7');

@@ -26,8 +26,8 @@ export async function reasonsOf(
   for (const wait of [0, 1_500]) {
     const error = (await rejection(client.acquire('order', { wait }))) as LockUnavailableError;
     expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', retryable });
-    expect(`${error.message} ${String(error.cause)}`).not.toMatch(HOUSEKEEPING);
-    thrown.push(error.message);
+    expect(`${error.details} ${String(error.cause)}`).not.toMatch(HOUSEKEEPING);
+    thrown.push(error.details);
   }
   return { logged, thrown };
 }
@@ -35,7 +35,7 @@ export async function reasonsOf(
 /** The error of a single attempt. Undefined if it blames no server, as when this machine has stalled meanwhile. */
 export async function blameOf(client: LockClient): Promise<Error | undefined> {
   const error = (await rejection(client.acquire('order', { wait: 0 }))) as Error;
-  return error.message.includes('still being made') ? undefined : error;
+  return String(error).includes('still being made') ? undefined : error;
 }
 
 /** One warning, and the reason in each error. */
