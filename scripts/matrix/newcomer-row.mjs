@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { addLine, inStyleOf, readPageApp } from './page-app.mjs';
-import { withTwoNodes } from './running-app.mjs';
+import { withRedis, withTwoNodes } from './running-app.mjs';
 
 /** The pages that a newcomer follows first. */
 const FIRST = ['README.md'];
@@ -34,7 +34,9 @@ export async function tryAsNewcomer(row, shop, sources) {
 
   for (const [path, code] of (await appOf(NEXT)).files) shop.write(path, inStyleOf(row, code));
   await closeAppInTest(shop);
-  for (const script of ['build', 'lint', 'test', 'test:e2e']) await shop.run('npm', ['run', script]);
+  for (const script of ['build', 'lint', 'test']) await shop.run('npm', ['run', script]);
+  // Without a Redis, a tick during the test would delay the app's close beyond the test's limit.
+  await withRedis(async (url) => void (await shop.run('npm', ['run', 'test:e2e'], { REDIS_URL: url })));
   await withTwoNodes(shop, async (nodes) => {
     await syncOnBoth(nodes);
     await Promise.race(nodes.map((node) => node.printed(/I write the report/)));
