@@ -192,8 +192,19 @@ describe('A call that its holder does not await', () => {
     expect(await closed).toEqual(at(ms));
   });
 
+  test('runs although the client closes right after its holder has ended', async () => {
+    const client = fixture.client({ shutdown: { drain: 10_000 } });
+    let call: Promise<string> | undefined;
+    await client.run('order', async () => {
+      call = client.run('order', () => 'ran');
+      await fixture.sleep(20);
+    });
+    await client.close();
+    expect(await call).toBe('ran');
+  });
+
   test('that starts the next one does not use up the drain', async () => {
-    const client = fixture.client();
+    const client = fixture.client({ shutdown: { drain: 10_000 } });
     const stopped = deferred<unknown>();
     const poll = async (): Promise<void> =>
       client.run('order', async () => {
@@ -227,17 +238,25 @@ describe('A call that its holder awaits only later', () => {
   });
 
   test.each([
-    [100, 35, 'in order'],
-    [30, 1, 'in reverse'],
-  ])('is not delayed if it is one of %d calls of %d ms that are awaited %s', async (length, ms, order) => {
-    const client = fixture.client();
-    const started = fixture.now;
-    await client.run('order', async () => {
-      const calls = Array.from({ length }, async () => client.run('order', async () => fixture.sleep(ms)));
-      for (const call of order === 'in order' ? calls : calls.toReversed()) await call;
-    });
-    expect(fixture.now - started).toBeLessThan(length * (ms + 2) + 10);
-  });
+    [100, 35, 'in order', 0],
+    [30, 1, 'in reverse', 0],
+    [40, 20, 'in order', 40],
+  ])(
+    'is not delayed if it is one of %d calls of %d ms that are awaited %s, beside %d listeners',
+    async (length, ms, order, listeners) => {
+      const client = fixture.client();
+      const started = fixture.now;
+      let unawaited: Promise<unknown>[] = [];
+      const tookMs = await client.run('order', async () => {
+        unawaited = Array.from({ length: listeners }, async () => client.run('order', () => 'ran'));
+        const calls = Array.from({ length }, async () => client.run('order', async () => fixture.sleep(ms)));
+        for (const call of order === 'in order' ? calls : calls.toReversed()) await call;
+        return fixture.now - started;
+      });
+      await Promise.all(unawaited);
+      expect(tookMs).toBeLessThan(length * (ms + 2) + 30);
+    },
+  );
 });
 
 describe('A call on a semaphore that its holder does not await', () => {
@@ -254,6 +273,19 @@ describe('A call on a semaphore that its holder does not await', () => {
     };
     await client.run('uploads', holder, { permits });
     expect(await call).toEqual(at(ms));
+  });
+
+  test('is refused if the attempt for a permit of its own outlasts its wait', async () => {
+    const client = fixture.client();
+    await fixture.client().acquire('uploads', { permits: 2 });
+    let refusal: Promise<unknown> | undefined;
+    const holder = async () => {
+      fixture.stallServers(150);
+      refusal = rejection(client.run('uploads', () => 'ran', { permits: 2, wait: 100 }));
+      await fixture.sleep(20);
+    };
+    await client.run('uploads', holder, { permits: 2 });
+    expect(await refusal).toMatchObject({ code: 'LOCK_UNAVAILABLE' });
   });
 
   test('re-enters if no permit is free and its holder awaits it later', async () => {

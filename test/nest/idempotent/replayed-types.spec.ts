@@ -90,6 +90,13 @@ function listOf(item: new () => object, items: object[]): object {
 }
 const lists = [User, Closed, Closed].map((item) => listOf(item, [{ id: 1, password: 'secret', note: 'shown' }]));
 
+const stamped = [Page, Object].map((base) => {
+  class Stamped extends (base as ObjectConstructor) {
+    @Exclude() stamp = 'secret';
+  }
+  return new Stamped();
+});
+
 class Envelope {
   constructor(private readonly user: User) {}
 
@@ -155,6 +162,7 @@ describeWithRedis("Behind Nest's serializer, the repeat of an idempotent call on
     ['a toJSON that keeps a masked field', { all: [new Renaming()] }],
     ['a toJSON beside rules for groups', new Grouped()],
     ['classes with one name and the same rules', twins[1]],
+    ['classes that a mixin has derived from different bases', stamped[1]],
     ['an exposed getter that a subclass overrides', new Anonymous()],
   ])('gets a 409 for %s', async (_, result) => {
     expect((await twice(result))[1]).toMatchObject(REFUSED);

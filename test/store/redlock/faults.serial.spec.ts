@@ -45,7 +45,7 @@ describeWithRedisServer('Redlock with failing servers', () => {
     for (const server of servers.servers.slice(2)) server.pause();
     const error = await rejection(store.acquire({ key: 'k', member: 'm#1', leaseMs: 60_000, withinMs: 60_000 }));
     expect(error).toBeInstanceOf(LockUnavailableError);
-    expect((error as Error).message).toContain('only 2 of 5 nodes responded, 3 are needed');
+    expect(String(error)).toContain('only 2 of 5 nodes responded, 3 are needed');
     for (const server of servers.servers) server.resume();
     await servers.expectNothingLeft();
   });
@@ -56,7 +56,7 @@ describeWithRedisServer('Redlock with failing servers', () => {
     const error = await rejection(client.acquire('k', { wait: 0 }));
     expect(error).toBeInstanceOf(LockUnavailableError);
     // The last command may be sent before or after the silent connections are dropped.
-    expect((error as Error).message).toMatch(/only 2 of 5 nodes (responded|are reachable), 3 are needed/);
+    expect(String(error)).toMatch(/only 2 of 5 nodes (responded|are reachable), 3 are needed/);
     for (const server of servers.servers) server.resume();
     await servers.expectNothingLeft();
   });

@@ -5,6 +5,7 @@ import { time } from '../shared/time.js';
 import { lockTimeoutError, tooManyWaitersError } from './busy-and-timeout-errors.js';
 import { isAwaitedBy, untilHandlersAttached } from './holding/awaiter.js';
 import type { InheritedCall, LockScope } from './holding/lock-scope.js';
+import { nextStep } from './holding/logical-clock.js';
 import { labelOf } from './model/key-name.js';
 import { LONG_HOLD_MS, type LockSettings } from './model/settings.js';
 import { deadlockReason, modeOf } from './model/shares.js';
@@ -34,6 +35,7 @@ export async function untilAwaitedBy(holder: LockScope, request: LockRequest, sl
   let resume: () => void;
   let pauseMs = 1;
   const call: InheritedCall = {
+    startedAt: nextStep(),
     wake: () => resume(),
     lookSoon: () => {
       // Fake timers don't stop this pause, so a test needn't advance them for a call that is awaited next.
@@ -44,13 +46,15 @@ export async function untilAwaitedBy(holder: LockScope, request: LockRequest, sl
   waiting.add(call);
   try {
     for (let isFirst = true; holder.running && !hold.checkLoss(); isFirst = false) {
-      if (request.remainingMs <= 0) throw createTimeoutError(request.elapsedMs);
       // Even a single attempt pauses once, so that a loop of them lets the event loop turn.
       const pause = new Promise<void>((resolve) => (timer = time.setTimeout((resume = resolve), pauseMs)));
       if (isFirst) call.lookSoon();
       await request.race(pause, createTimeoutError).finally(() => time.clearTimeout(timer));
       if (!holder.running) break;
-      if (mayEnter(holder)) return true;
+      if (mayEnter(holder)) {
+        holder.lastAwaitedAt = call.startedAt;
+        return true;
+      }
       if (settings.waitMs === 0 || ahead >= settings.maxWaiters) {
         const remedy = logRemedy(holder, request);
         throw settings.waitMs && settings.maxWaiters

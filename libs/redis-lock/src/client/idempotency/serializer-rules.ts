@@ -62,9 +62,10 @@ export class SerializerRules {
     return [...this.of(type).values()].flat().flatMap((rule) => targetOf(rule)?.name ?? []);
   }
 
-  /** Whether two classes have the same code and rules, as those that `OmitType` derives from one class can. */
+  /** Whether two classes have the same base, code and rules, as those that `OmitType` derives from one class can. */
   areAlike(one: Class, other: Class): boolean {
     const describe = (type: Class): unknown[] => [
+      Reflect.getPrototypeOf(type),
       Function.prototype.toString.call(type),
       [...this.of(type)].map(([name, all]) => [
         name,
