@@ -97,6 +97,16 @@ const stamped = [Page, Object].map((base) => {
   return new Stamped();
 });
 
+const amounts = ['USD', 'EUR'].map((currency) => {
+  class Amount {
+    @Expose()
+    get currency(): string {
+      return currency;
+    }
+  }
+  return new Amount();
+});
+
 class Envelope {
   constructor(private readonly user: User) {}
 
@@ -163,6 +173,7 @@ describeWithRedis("Behind Nest's serializer, the repeat of an idempotent call on
     ['a toJSON beside rules for groups', new Grouped()],
     ['classes with one name and the same rules', twins[1]],
     ['classes that a mixin has derived from different bases', stamped[1]],
+    ['classes of a mixin whose getters may differ', amounts[1]],
     ['an exposed getter that a subclass overrides', new Anonymous()],
   ])('gets a 409 for %s', async (_, result) => {
     expect((await twice(result))[1]).toMatchObject(REFUSED);
