@@ -58,6 +58,6 @@ export function checkOptions(options: OpenTelemetryOptions): void {
   assertKnownOptions(options, Object.keys(CHECKS), OWNER);
   for (const [name, value] of Object.entries(options)) {
     const [isValid, expected] = CHECKS[name as keyof OpenTelemetryOptions];
-    if (value !== undefined && !isValid(value)) throwInvalidOption(name, value, expected, OWNER, OWNER);
+    if (value !== undefined && !isValid(value)) throwInvalidOption(name, value, expected, OWNER);
   }
 }

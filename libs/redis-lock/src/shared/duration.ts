@@ -1,6 +1,6 @@
 import ms from 'ms';
 import { numberFromText } from './env-values.js';
-import { throwInvalidOption } from './invalid-option.js';
+import { throwInvalidOption, type Subject } from './invalid-option.js';
 
 type Unit = 'ms' | 's' | 'm' | 'h' | 'd';
 
@@ -24,15 +24,15 @@ export const RETENTION: DurationRule = { min: 1, max: 36_525 * 86_400_000 };
 
 /**
  * Parses a duration into whole milliseconds, rounded up.
- * @throws LockArgumentError that names the option and the lock.
+ * @throws LockArgumentError that names the option and its subject.
  */
-export function parseDuration(value: unknown, option: string, lock: string, rule: DurationRule): number {
+export function parseDuration(value: unknown, option: string, subject: Subject, rule: DurationRule): number {
   const { max = MAX_DURATION_MS } = rule;
   const parsed = toMs(numberFromText(value));
   if (parsed === Infinity && rule.infinite) return Infinity;
   if (parsed === undefined || !Number.isFinite(parsed) || parsed < rule.min || parsed > max) {
     const forms = `in milliseconds or as a string such as '500ms', '10s' or '5m'${rule.infinite ? ', or Infinity' : ''}`;
-    throwInvalidOption(option, value, `a duration from ${rule.min} ms to ${max} ms, ${forms}`, lock);
+    throwInvalidOption(option, value, `a duration from ${rule.min} ms to ${max} ms, ${forms}`, subject);
   }
   return Math.ceil(parsed);
 }

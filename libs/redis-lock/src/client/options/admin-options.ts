@@ -1,5 +1,5 @@
 import { processName } from '../../shared/process-name.js';
-import { throwInvalidOption, assertKnownOptions } from '../../shared/invalid-option.js';
+import { throwInvalidOption, assertKnownOptions, type Subject } from '../../shared/invalid-option.js';
 
 /** Options for listing locks. */
 export interface ListOptions {
@@ -28,6 +28,8 @@ export interface ForceReleaseOptions {
   by?: string;
 }
 
+const LIST: Subject = { label: 'list', key: 'list' };
+
 /** The maximum number of locks on a page. */
 const MAX_PAGE_SIZE = 1_000;
 
@@ -36,35 +38,29 @@ const MAX_PATTERN_LENGTH = 2_048;
 
 /** @throws LockArgumentError */
 export function resolveListOptions(options: ListOptions): { match: string; limit: number; cursor: string | undefined } {
-  assertKnownOptions(options, ['match', 'limit', 'cursor'], 'list');
+  assertKnownOptions(options, ['match', 'limit', 'cursor'], LIST);
   const { match = '*', limit = 100, cursor } = options;
   if (typeof match !== 'string' || match === '')
-    throwInvalidOption('match', match, "a pattern such as 'order:*'", 'list', 'list');
+    throwInvalidOption('match', match, "a pattern such as 'order:*'", LIST);
   if (match.length > MAX_PATTERN_LENGTH) {
-    throwInvalidOption(
-      'match',
-      `${match.slice(0, 40)}…`,
-      `at most ${MAX_PATTERN_LENGTH} characters long`,
-      'list',
-      'list',
-    );
+    throwInvalidOption('match', `${match.slice(0, 40)}…`, `at most ${MAX_PATTERN_LENGTH} characters long`, LIST);
   }
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_PAGE_SIZE) {
-    throwInvalidOption('limit', limit, `a whole number from 1 to ${MAX_PAGE_SIZE}`, 'list', 'list');
+    throwInvalidOption('limit', limit, `a whole number from 1 to ${MAX_PAGE_SIZE}`, LIST);
   }
   if (cursor !== undefined && typeof cursor !== 'string')
-    throwInvalidOption('cursor', cursor, 'the cursor of an earlier page', 'list', 'list');
+    throwInvalidOption('cursor', cursor, 'the cursor of an earlier page', LIST);
   return { match, limit, cursor };
 }
 
 /** @throws LockArgumentError */
-export function resolveForceOptions(options: ForceReleaseOptions, lock: string): { member?: string; by: string } {
-  assertKnownOptions(options, ['member', 'by'], `Lock "${lock}"`);
+export function resolveForceOptions(options: ForceReleaseOptions, subject: Subject): { member?: string; by: string } {
+  assertKnownOptions(options, ['member', 'by'], subject);
   const { member, by = processName() } = options;
   if (typeof by !== 'string' || by === '' || !by.isWellFormed())
-    throwInvalidOption('by', by, 'a name that identifies the caller', lock);
+    throwInvalidOption('by', by, 'a name that identifies the caller', subject);
   if (member === undefined) return { by };
   if (typeof member !== 'string' || !/^\S+$/.test(member))
-    throwInvalidOption('member', member, 'a member returned by "inspect"', lock);
+    throwInvalidOption('member', member, 'a member returned by "inspect"', subject);
   return { member, by };
 }

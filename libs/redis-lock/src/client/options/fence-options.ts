@@ -1,5 +1,5 @@
 import { parseDuration, RETENTION, type Duration } from '../../shared/duration.js';
-import { assertKnownOptions } from '../../shared/invalid-option.js';
+import { assertKnownOptions, type Subject } from '../../shared/invalid-option.js';
 
 /** Options for remembering fencing tokens. */
 export interface FenceOptions {
@@ -12,8 +12,8 @@ export interface FenceOptions {
 }
 
 /** @throws LockArgumentError */
-export function resolveFenceOptions(options: FenceOptions, where: string): { readonly keepMs: number } {
-  assertKnownOptions(options, ['keep'], where);
+export function resolveFenceOptions(options: FenceOptions, subject: Subject): { readonly keepMs: number } {
+  assertKnownOptions(options, ['keep'], subject);
   const { keep = '14d' } = options;
-  return { keepMs: parseDuration(keep, 'keep', where, RETENTION) };
+  return { keepMs: parseDuration(keep, 'keep', subject, RETENTION) };
 }

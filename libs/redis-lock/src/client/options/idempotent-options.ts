@@ -1,9 +1,8 @@
 import { parseDuration, RETENTION, type Duration } from '../../shared/duration.js';
 import type { AccessOptions, LockOptions } from './lock-options.js';
-import type { LockKey } from '../key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { assertAllowedAt } from './option-table.js';
-import { throwInvalidOption, assertOptionsObject, subjectOf } from '../../shared/invalid-option.js';
+import { throwInvalidOption, assertOptionsObject, type Subject } from '../../shared/invalid-option.js';
 
 /** Options of an idempotent call: those of its lock, and how its result is stored. */
 export interface IdempotentOptions extends AccessOptions {
@@ -42,18 +41,16 @@ const MAX_BYTES_LIMIT = 16_777_216;
  * @throws LockArgumentError
  */
 export function splitIdempotentOptions(
-  key: string | LockKey,
+  subject: Subject,
   options: IdempotentOptions = {},
 ): ResultSettings & { readonly lockOptions: LockOptions } {
-  const lock = String(key);
-  assertSingleKey(key, `Idempotent call "${lock}"`);
-  assertOptionsObject(options, subjectOf(lock));
+  assertOptionsObject(options, subject);
   const { keep = DEFAULT_KEEP_MS, maxBytes = DEFAULT_MAX_BYTES, ...lockOptions } = options;
-  assertAllowedAt(lockOptions, 'idempotent', subjectOf(lock), lock);
+  assertAllowedAt(lockOptions, 'idempotent', subject);
   if (!Number.isSafeInteger(maxBytes) || maxBytes < 1 || maxBytes > MAX_BYTES_LIMIT) {
-    throwInvalidOption('maxBytes', maxBytes, `a whole number from 1 to ${MAX_BYTES_LIMIT}`, lock);
+    throwInvalidOption('maxBytes', maxBytes, `a whole number from 1 to ${MAX_BYTES_LIMIT}`, subject);
   }
-  return { keepMs: parseDuration(keep, 'keep', lock, RETENTION), maxBytes, lockOptions };
+  return { keepMs: parseDuration(keep, 'keep', subject, RETENTION), maxBytes, lockOptions };
 }
 
 /** @throws LockArgumentError for several keys. */

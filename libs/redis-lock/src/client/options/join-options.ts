@@ -1,4 +1,5 @@
 import type { LockSettings } from '../../engine/model/settings.js';
+import type { Subject } from '../../shared/invalid-option.js';
 import type { LockOptions } from './lock-options.js';
 import { resolveLockSettings } from './lock-settings.js';
 
@@ -9,8 +10,8 @@ export type JoinOptions = Pick<LockOptions, 'ttl' | 'renew' | 'maxHold' | 'watch
 export function resolveJoinSettings(
   options: JoinOptions | undefined,
   defaults: LockSettings,
-  lock: string,
+  subject: Subject,
 ): LockSettings {
-  const settings = resolveLockSettings(options, defaults, lock, { at: 'join', where: `Lock "${lock}": join` });
+  const settings = resolveLockSettings(options, defaults, subject, { at: 'join' });
   return { ...settings, minHoldMs: 0, share: undefined };
 }

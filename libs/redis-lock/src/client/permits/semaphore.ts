@@ -4,6 +4,7 @@ import { type AccessOptions, type LockOptions } from '../options/lock-options.js
 import type { LockRunner } from '../running/lock-runner.js';
 import type { LockKey } from '../key/lock-key.js';
 import { checkPermits } from '../options/permit-options.js';
+import { lockSubject } from '../../shared/invalid-option.js';
 
 /** Options for acquiring permits of a semaphore. */
 export type PermitOptions = AccessOptions & Pick<LockOptions, 'take'>;
@@ -35,7 +36,7 @@ export class Semaphore extends LockAccess<PermitOptions> {
     private limit: number,
   ) {
     super(locks, lock, { permits: () => this.limit });
-    this.limit = checkPermits(limit, lock.text);
+    this.limit = checkPermits(limit, lockSubject(lock.text));
   }
 
   /**
@@ -48,7 +49,7 @@ export class Semaphore extends LockAccess<PermitOptions> {
   }
 
   set permits(permits: number) {
-    this.limit = checkPermits(permits, this.key);
+    this.limit = checkPermits(permits, lockSubject(this.key));
     this.locks.engine.pollWaiters(this.lock);
   }
 

@@ -3,7 +3,7 @@ import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { AccessOptions, LockOptions } from '../options/lock-options.js';
 import { assertAllowedAt } from '../options/option-table.js';
-import { assertOptionsObject } from '../../shared/invalid-option.js';
+import { assertOptionsObject, lockSubject } from '../../shared/invalid-option.js';
 import type { TryRunResult } from './try-run.js';
 
 /**
@@ -46,8 +46,8 @@ export class LockAccess<Options extends AccessOptions = AccessOptions> {
   /** @throws LockArgumentError for an option that is already set. */
   private with(options: Options | undefined): LockOptions {
     if (options === undefined) return this.kind;
-    assertOptionsObject(options, `Lock "${this.key}"`);
-    assertAllowedAt(options, 'mode' in this.kind ? 'readWrite' : 'semaphore', `Lock "${this.key}"`, this.key);
+    assertOptionsObject(options, lockSubject(this.key));
+    assertAllowedAt(options, 'mode' in this.kind ? 'readWrite' : 'semaphore', lockSubject(this.key));
     return { ...options, ...this.kind };
   }
 }

@@ -55,7 +55,7 @@ export function Leader(
     const invalid = (what: string): LockArgumentError => new LockArgumentError(`${where}: ${what}`, where);
     if (member !== undefined) throw invalid('this is a class decorator. Move it to the provider.');
     if (Reflect.hasOwnMetadata(LEADER, type)) throw invalid('a class can have only one. Use locks.elect() for more.');
-    resolveLockSettings(options, DEFAULT_SETTINGS, where, { at: 'election', where, extra: ['instance'] });
+    resolveLockSettings(options, DEFAULT_SETTINGS, where, { at: 'election', extra: ['instance'] });
     const { instance, ...own } = options;
     if (instance !== undefined) checkInstanceName(instance, where);
     // This makes Nest fail at startup if the module is missing, instead of never electing a leader.

@@ -1,7 +1,7 @@
 import { isDate } from 'node:util/types';
 import { processName } from '../../../shared/process-name.js';
 import { parseDuration, RETENTION } from '../../../shared/duration.js';
-import { assertKnownOptions, throwInvalidOption } from '../../../shared/invalid-option.js';
+import { assertKnownOptions, throwInvalidOption, type Subject } from '../../../shared/invalid-option.js';
 import { time } from '../../../shared/time.js';
 import { isTime } from '../data/task-record.js';
 
@@ -39,32 +39,34 @@ const MAX_BY_LENGTH = 200;
 
 /** @throws LockArgumentError */
 export function resolveRunOptions(options: RunTaskOptions, key: string): { tick: number | undefined; by: string } {
-  const by = resolveBy(options, ['tick'], 'runTask', key);
+  const subject = { label: 'runTask', key };
+  const by = resolveBy(options, ['tick'], subject);
   if (options.tick === undefined) return { tick: undefined, by };
-  const tick = parseTime(options.tick) ?? throwInvalidOption('tick', options.tick, TIME_FORMATS, key, 'runTask');
-  if (tick > time.wallNow()) throwInvalidOption('tick', options.tick, 'in the past', key, 'runTask');
+  const tick = parseTime(options.tick) ?? throwInvalidOption('tick', options.tick, TIME_FORMATS, subject);
+  if (tick > time.wallNow()) throwInvalidOption('tick', options.tick, 'in the past', subject);
   return { tick, by };
 }
 
 /** @throws LockArgumentError */
 export function resolvePauseOptions(options: PauseTaskOptions, key: string): { until: number | undefined; by: string } {
-  const by = resolveBy(options, ['until'], 'pauseTask', key);
+  const subject = { label: 'pauseTask', key };
+  const by = resolveBy(options, ['until'], subject);
   const given = options.until;
   if (given === undefined) return { until: undefined, by };
   const now = time.wallNow();
   const until = parseTime(given) ?? parseFromNow(given, now);
   if (until === undefined)
-    return throwInvalidOption('until', given, `a duration such as '8h', ${TIME_FORMATS}`, key, 'pauseTask');
-  if (until <= now) throwInvalidOption('until', given, 'in the future', key, 'pauseTask');
+    return throwInvalidOption('until', given, `a duration such as '8h', ${TIME_FORMATS}`, subject);
+  if (until <= now) throwInvalidOption('until', given, 'in the future', subject);
   return { until, by };
 }
 
 /** @throws LockArgumentError */
-export function resolveBy(options: ResumeTaskOptions, others: readonly string[], call: string, key: string): string {
-  assertKnownOptions(options, [...others, 'by'], call);
+export function resolveBy(options: ResumeTaskOptions, others: readonly string[], subject: Subject): string {
+  assertKnownOptions(options, [...others, 'by'], subject);
   const { by = processName() } = options;
   if (typeof by === 'string' && by !== '' && by.length <= MAX_BY_LENGTH && by.isWellFormed()) return by;
-  return throwInvalidOption('by', by, `a name of up to ${MAX_BY_LENGTH} characters`, key, call);
+  return throwInvalidOption('by', by, `a name of up to ${MAX_BY_LENGTH} characters`, subject);
 }
 
 function parseTime(value: unknown): number | undefined {
