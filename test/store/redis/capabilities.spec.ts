@@ -81,15 +81,13 @@ describeWithRedisServer('A hosted Redis', () => {
     expect(await client.run('order:7', () => 'done')).toBe('done');
   });
 
-  test('logs each difference once, however often it reconnects', async () => {
+  test('logs only what needs action, and once, however often it reconnects', async () => {
     const { network } = await rent(SERVERLESS);
     const client = fixture.client({ connection: network.url });
     await connected(client);
     network.cut();
     await connected(client);
     expect(fixture.warnings.filter((warning) => !/^\[REDIS_(UNREACHABLE|RECOVERED)\]/.test(warning))).toEqual([
-      expect.stringContaining('is sharded behind one endpoint'),
-      expect.stringContaining('does not let scripts publish'),
       expect.stringContaining('does not report its maxmemory-policy'),
     ]);
   });
@@ -101,7 +99,9 @@ describeWithRedisServer('A hosted Redis', () => {
     service.profile = SERVERLESS;
     await fixture.redis.script('FLUSH');
     await tokenOf(client, 'order');
-    expect(await waitFor(() => fixture.warnings[1])).toContain('does not let scripts publish');
+    // Only the result of a probe loads the scripts that this lock didn't need.
+    const loaded = async (): Promise<number> => Number(/cached_scripts:(\d+)/.exec(await fixture.redis.info())?.[1]);
+    expect(await waitFor(async () => (await loaded()) > 5)).toBe(true);
   });
 
   test('warns that a quorum is a guess if INFO reports no replicas', async () => {

@@ -83,10 +83,10 @@ describeWithRedisServer("ioredis's keyPrefix", () => {
     ['Sentinel options', () => ({ sentinels: [address()], name: 'main', keyPrefix })],
     ['Cluster options', () => ({ cluster: [address()], options: { redisOptions: { keyPrefix } } })],
     ['a Cluster client', () => new Cluster([address()], { keyPrefix, lazyConnect: true })],
-  ])('in %s logs a warning unless "prefix" contains it', (_, connection) => {
+  ])('in %s needs a "prefix", and logs a warning unless that contains it', (_, connection) => {
     fixture.client({ connection: connection(), prefix: 'staging:lock' });
     expect(warnings()).toEqual([]);
-    fixture.client({ connection: connection(), prefix: undefined });
+    expect(() => fixture.client({ connection: connection(), prefix: undefined })).toThrow("write prefix: 'lock'");
     fixture.client({ connection: connection(), prefix: 'shop' });
     expect(warnings()).toEqual(
       Array(2).fill(expect.stringMatching(/keyPrefix 'staging:'.* Set "prefix".* Stop all nodes/)),
@@ -119,14 +119,18 @@ describeWithRedisServer("ioredis's keyPrefix", () => {
     expect(warnings()).toHaveLength(count);
   });
 
-  test.each<[LockClientOptions['warnings'], number]>([
-    ['throw', 1],
-    [{ KEY_PREFIX_IGNORED: 'throw' }, 1],
-    [{ KEY_PREFIX_IGNORED: 'off' }, 0],
-  ])('does not stop a client that has a "prefix", with warnings: %j', async (actions, count) => {
-    const locks = fixture.client({ connection: { ...address(), keyPrefix }, prefix: 'lock', warnings: actions });
-    expect(await locks.run('order', () => 'done')).toBe('done');
+  test.each<[LockClientOptions, number]>([
+    [{ prefix: 'lock' }, 1],
+    [{ prefix: undefined, warnings: { KEY_PREFIX_IGNORED: 'off' } }, 0],
+  ])('keeps the default prefix with %j', async (options, count) => {
+    const locks = fixture.client({ connection: { ...address(), keyPrefix }, ...options });
+    expect(await locks.run('order', () => fixture.redis.exists('lock:{order}'))).toBe(1);
     expect(warnings()).toHaveLength(count);
+  });
+
+  test(`stops a client that has a "prefix" with warnings: 'throw'`, () => {
+    const connection = { ...address(), keyPrefix };
+    expect(() => fixture.client({ connection, prefix: 'shop', warnings: 'throw' })).toThrow('[KEY_PREFIX_IGNORED]');
   });
 
   test('logs nothing if it is empty', () => {

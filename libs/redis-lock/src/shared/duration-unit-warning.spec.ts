@@ -1,12 +1,13 @@
 import { expect, test } from '@jest/globals';
 import { CLIENT_OPTIONS, DEFAULTS, LOCK_OPTIONS } from '../client/options/option-table.js';
 import { warnIfMeantAsSeconds } from './duration-unit-warning.js';
+import { lockSubject } from './invalid-option.js';
 import { Warnings } from './warnings.js';
 
 function logged(...calls: object[]): string[] {
   const lines: string[] = [];
   const warnings = new Warnings({ warn: (line) => void lines.push(line) });
-  for (const options of calls) warnIfMeantAsSeconds(warnings, options, 'pay');
+  for (const options of calls) warnIfMeantAsSeconds(warnings, options, lockSubject('pay'));
   return lines;
 }
 

@@ -103,7 +103,7 @@ describe('Telemetry that throws', () => {
     await client.acquire('a');
     expect(await client.tryAcquire('a')).toBeNull();
     expect(fixture.warnings).toEqual([
-      expect.stringMatching(/^\[TELEMETRY_FAILED\] Lock telemetry threw: Error: full disk/),
+      expect.stringMatching(/^\[LISTENER_FAILED\] Lock telemetry threw: Error: full disk/),
     ]);
   });
 
@@ -126,9 +126,7 @@ describe('Telemetry that throws', () => {
     expect(await client.run('a', async () => ++runs)).toBe(1);
     await fixture.pass(10);
     expect(runs).toBe(1);
-    expect(fixture.warnings).toEqual([
-      expect.stringMatching(/^\[TELEMETRY_FAILED\] Lock telemetry threw: Error: away/),
-    ]);
+    expect(fixture.warnings).toEqual([expect.stringMatching(/^\[LISTENER_FAILED\] Lock telemetry threw: Error: away/)]);
   });
 
   test('runs the work once, and passes on its error', async () => {

@@ -72,7 +72,7 @@ export class Monitor {
 
   constructor({ name, telemetry }: Observers, { store, deadlines, settings, warnings, client }: MonitorDeps) {
     const onError = (error: unknown): void =>
-      warnings.warn('TELEMETRY_FAILED', `Lock telemetry threw: ${inspect(error)}`, { once: 'client' });
+      warnings.warn('LISTENER_FAILED', `Lock telemetry threw: ${inspect(error)}`, { once: 'telemetry' });
     const listeners = new TelemetryListeners(name, onError);
     if (settings.debug) listeners.add(createDebugLog(warnings));
     if (telemetry) {

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
-import type { Notices } from '../../../shared/warnings.js';
 import { toUnavailable } from '../errors/redis-errors.js';
 import { sha1, type Script } from '../scripts/script.js';
 import { adaptScript, type ScriptText } from './adapt-script.js';
@@ -14,17 +13,7 @@ export interface ScriptAdapterOptions {
   readonly ownSlot?: () => number;
   readonly scripts: readonly ScriptText[];
   readonly call: ProbeTarget['call'];
-  /** Logs each message once. */
-  readonly warnings: Notices;
 }
-
-const SHARDED =
-  'This Redis is sharded behind one endpoint, so locks work as in a Cluster: a process that dies while waiting ' +
-  'delays the next waiter by 3 s. No action is needed.';
-
-const RELAYS =
-  'This Redis does not let scripts publish, so the releasing process wakes the next caller itself, which takes one more ' +
-  'round trip. No action is needed.';
 
 const BRACES =
   'the hashing policy of this Redis splits a lock whose key has a {tag} over several slots; remove the braces ' +
@@ -99,7 +88,7 @@ export class ScriptAdapter {
   }
 
   private adopt(found: Capabilities): void {
-    const { scripts, ownSlot, warnings } = this.options;
+    const { scripts } = this.options;
     if (!isDeepStrictEqual(found, this.capabilities)) {
       this.capabilities = found;
       this.adapted = new WeakMap();
@@ -108,8 +97,6 @@ export class ScriptAdapter {
       const { lua } = adaptScript(script, found);
       if (lua !== script.lua) this.send('SCRIPT', 'LOAD', lua);
     }
-    if (found.perSlot && !ownSlot) warnings.warn('SHARDED_ENDPOINT', SHARDED);
-    if (found.relays) warnings.warn('SCRIPTS_CANNOT_PUBLISH', RELAYS);
   }
 
   /** Sends a command and ignores its errors. Only for commands that merely make locks faster. */

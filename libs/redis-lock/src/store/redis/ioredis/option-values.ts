@@ -71,11 +71,13 @@ const FAMILIES: readonly unknown[] = [0, 4, 6, 'IPv4', 'IPv6'];
 const milliseconds = tuningNumber('a number of milliseconds', (value) => isBetween(value, 0, MAX_DURATION_MS));
 const trimmed: OptionParser = (value) => (typeof value === 'string' ? value.trim() : value);
 
-/** Warns of a function that was meant to rotate the password. ioredis would send its source code, or ignore it. */
-const misplacedCredentials: OptionParser = (value, name, warn) => {
-  if (typeof value === 'function')
-    warn(`"${name}" is a function, which ioredis never calls. Pass it as "credentials", next to "connection".`);
-  return value;
+/** Refuses a function that was meant to rotate the password. ioredis would send its source code, or ignore it. */
+const misplacedCredentials: OptionParser = (value, name) => {
+  if (typeof value !== 'function') return value;
+  throw new LockArgumentError(
+    `Option "connection": "${name}" is a function, which ioredis never calls. Pass it as "credentials", next to "connection".`,
+    'connection',
+  );
 };
 
 const ADDRESS: Record<string, OptionParser> = { host, port: requiredInteger(1, 65_535) };

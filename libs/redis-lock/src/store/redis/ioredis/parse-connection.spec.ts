@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { Redis } from 'ioredis';
+import { Redis, type RedisOptions } from 'ioredis';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 import { parseConnection } from './parse-connection.js';
 import { parseRedisUrl } from './redis-url.js';
@@ -54,13 +54,7 @@ describe('A connection from the environment', () => {
     ['rediss://a?tls=false', { host: 'a', tls: true }, 'TLS stays on'],
     ['redis://a?tls=require', { host: 'a', tls: true }, '"tls"'],
     [{ port: '7000 # staging' }, { port: 7000 }, '"port"'],
-    [{ host: 'a', ssl: true }, { host: 'a', ssl: true }, 'TLS is off'],
-    [{ hostname: 'a', port: 7000 }, { hostname: 'a', port: 7000 }, '"hostname" is not an ioredis option'],
-    [{ uri: 'redis://:hunter2@a' }, { uri: 'redis://:hunter2@a' }, '"uri" is not an ioredis option'],
-    [{ socket: { host: 'a' } }, { socket: { host: 'a' } }, '"socket" is not an ioredis option'],
     [{ connection: { host: 'a' } }, { connection: { host: 'a' } }, 'so localhost is used'],
-    [{ host: 'a', password: String }, { host: 'a', password: String }, 'Pass it as "credentials"'],
-    [{ host: 'a', credentials: String }, { host: 'a', credentials: String }, 'next to "connection"'],
     [{ connectTimeout: NaN }, {}, '"connectTimeout"'],
     [{ host: '' }, { host: '' }, 'localhost'],
   ])('is accepted with a warning: %j', (source, options, what) => {
@@ -68,14 +62,41 @@ describe('A connection from the environment', () => {
     expect(read(source).warnings.join()).not.toContain('hunter2');
   });
 
-  test("causes a warning if a class's getter supplies part of the address", () => {
-    class Config {
-      host = 'a';
-      get db(): number {
-        return 2;
-      }
+  class Config {
+    host = 'a';
+    get db(): number {
+      return 2;
     }
-    expect(read(new Config()).warnings).toEqual([expect.stringContaining('"db" is ignored')]);
+  }
+
+  test.each<[string, unknown]>([
+    ['ioredis ignores "db", because it\'s a getter of a class. Pass a plain object', new Config()],
+    ['ioredis ignores "db"', { cluster: ['a:1'], options: { redisOptions: new Config() } }],
+    ['ioredis ignores "ssl", so the password would be sent without TLS. Write tls: {}', { host: 'a', ssl: true }],
+    ['ioredis ignores "ssl"', { host: 'a', ssl: { rejectUnauthorized: false } }],
+    ['ioredis ignores "ssl"', { host: 'a', ssl: 'true', tls: 'false' }],
+    ['ioredis ignores "ssl"', { sentinels: [{ host: 'a', port: 1 }], name: 'm', ssl: true }],
+    ['ioredis ignores "ssl"', { cluster: ['a:1'], options: { redisOptions: { ssl: true } } }],
+    ['ioredis ignores "ssl"', new Redis({ lazyConnect: true, ssl: true } as RedisOptions)],
+    ['ioredis ignores "socket.tls"', { host: 'a', socket: { tls: true } }],
+    ['ioredis ignores "hostname", so it would use localhost. Set "host"', { hostname: 'a', port: 7000 }],
+    ['ioredis ignores "hostname"', { host: '', hostname: 'a' }],
+    ['ioredis ignores "uri"', { uri: 'redis://:hunter2@a' }],
+    ['ioredis ignores "socket"', { socket: { host: 'a' } }],
+    ['Pass it as "credentials"', { host: 'a', password: String }],
+    ['next to "connection"', { host: 'a', credentials: String }],
+  ])('is refused if ioredis would ignore where the locks are, or how to reach them: %s (%#)', (text, source) => {
+    expect(() => read(source)).toThrow(text);
+    expect(() => read(source)).not.toThrow('hunter2');
+  });
+
+  test.each<object>([
+    { host: 'a', hostname: 'a', uri: 'redis://a' },
+    { host: 'a', ssl: false },
+    { host: 'a', ssl: 'false' },
+    { host: 'a', ssl: true, tls: {} },
+  ])('may be shared with another client: %j', (source) => {
+    expect(read(source)).toEqual({ options: source, warnings: [] });
   });
 
   test.each<[string, unknown]>([
