@@ -51,7 +51,9 @@ describeWithRedisServer('The doctor reports', () => {
 
   test('a policy that evicts locks', async () => {
     const findings = await findingsOf(['--maxmemory', '100mb', '--maxmemory-policy', 'allkeys-lru']);
-    expect(findings).toEqual(['FAIL eviction: maxmemory-policy allkeys-lru: locks are evicted when memory is full']);
+    expect(findings).toEqual([
+      'FAIL eviction: maxmemory-policy allkeys-lru: when memory is full, locks are evicted and idempotent calls are refused',
+    ]);
   });
 
   test('that the memory is full', async () => {

@@ -4,8 +4,8 @@ import { RedisData } from './data.mjs';
 import { optionsOf, refuse, refuseAny } from './refusals.mjs';
 import { refusingWrites, REPLIES } from './refused-writes.mjs';
 
-/** The server's reply to INFO. */
-const INFO = 'redis_version:7.0.15\r\nrole:master\r\nloading:0\r\nmaxmemory_policy:noeviction\r\n';
+/** The part of the server's reply to INFO that never changes. */
+const INFO = 'redis_version:7.0.15\r\nrole:master\r\nloading:0\r\n';
 
 /** @typedef {{ lua: string, run: import('./lua.mjs').CompiledScript | undefined }} Known */
 
@@ -40,6 +40,8 @@ export class RedisServer {
   refusal;
   /** The time that each command argument takes on a connection, in ms. Lets callers overload the server. */
   argumentMs = 0;
+  /** What INFO says about memory. No key is ever evicted, whatever it says. */
+  memory = { maxmemory_policy: 'noeviction', maxmemory: 0, used_memory: 0, evicted_keys: 0 };
   data = new RedisData(this);
   /** @type {Set<string>} */
   scripts = new Set();
@@ -91,7 +93,7 @@ export class RedisServer {
       }
       case 'info':
         optionsOf('INFO', args, { SERVER: 0, REPLICATION: 0, MEMORY: 0, PERSISTENCE: 0 });
-        return INFO;
+        return Object.entries(this.memory).reduce((info, [field, value]) => `${info}${field}:${value}\r\n`, INFO);
       case 'ping':
         refuseAny('PING', args);
         if (this.refusal === 'MISCONF') throw new Error(REPLIES.MISCONF);

@@ -31,7 +31,7 @@ class Without {
   async pay(): Promise<void> {}
 }
 
-const NO_INFO = /^\[EVICTION_UNKNOWN\] This Redis has no INFO/;
+const NO_INFO = /^\[EVICTION_ENABLED\] This Redis has no INFO/;
 const NO_QUORUM =
   /^\[QUORUM_UNKNOWN\] Without INFO .*the quorum size is unknown, .*"ack: 'quorum'" will be refused\. .* a number\.$/;
 const NO_WAIT = /^\[WAIT_UNAVAILABLE\] This Redis has no WAIT .* every lock with "replicas" will be refused/;

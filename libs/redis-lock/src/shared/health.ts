@@ -11,7 +11,8 @@
  * - `node_away`: some of the servers can't be reached. With Redlock, a majority is left. In a Cluster, the locks of the
  *   missing masters can't be acquired
  * - `replicas_missing`: fewer replicas work than locks with `replicas` wait for, or Redis doesn't let them wait
- * - `partly_refusing`: some commands keep failing, because a permission is missing or Redis is overloaded
+ * - `partly_refusing`: some commands keep failing, because a permission is missing or Redis is overloaded. Or
+ *   idempotent calls are refused, because Redis evicts keys
  */
 export type LockProblemReason =
   | 'unreachable'

@@ -32,7 +32,7 @@ describeWithRedisServer("Under the rules of Envoy's proxy", () => {
     await lock.extend();
     expect(await lock.release()).toBe('released');
     expect((await next).fencingToken).toBeGreaterThan(lock.fencingToken);
-    expect(fixture.warnings).toContainEqual(expect.stringMatching(/^\[EVICTION_UNKNOWN]/));
+    expect(fixture.warnings).toContainEqual(expect.stringMatching(/^\[EVICTION_ENABLED]/));
   });
 });
 

@@ -78,7 +78,7 @@ describeWithRedisServer('A user that may only run the lock scripts', () => {
         await Promise.all(topology.servers.map(disconnectAll));
       }
       expect(causes().sort()).toEqual([
-        expect.stringMatching(/^\[EVICTION_UNKNOWN\] This Redis has no INFO \(NOPERM/),
+        expect.stringMatching(/^\[EVICTION_ENABLED\] This Redis has no INFO \(NOPERM/),
         expect.stringMatching(/^\[PUBSUB_REFUSED\] Redis refuses pub\/sub \(NOPERM/),
       ]);
     });

@@ -62,7 +62,7 @@ export class RedisHealth implements Required<HealthStore> {
     return [
       ...(isPolling ? [POLLING] : []),
       ...this.replicas.problems(reachable),
-      ...toPartialProblems(reachable.map(({ refusals }) => refusals.seen)),
+      ...toPartialProblems(reachable.map(({ refusals, eviction }) => refusals.seen ?? eviction.refusal)),
     ];
   }
 

@@ -59,7 +59,10 @@ const eviction: Check = {
     }
     const evicts = parseEvictionPolicy(`maxmemory:${limit}\nmaxmemory_policy:${policy}`);
     if (evicts !== undefined) {
-      return fail(`maxmemory-policy ${evicts}: locks are evicted when memory is full`, EVICTION_REMEDY);
+      return fail(
+        `maxmemory-policy ${evicts}: when memory is full, locks are evicted and idempotent calls are refused`,
+        EVICTION_REMEDY,
+      );
     }
     return pass(limit === '0' ? 'No maxmemory, so nothing is evicted' : 'maxmemory-policy noeviction');
   },

@@ -1,6 +1,6 @@
 import type { Notices } from '../../../shared/warnings.js';
 import type { Ack, Handshake } from './handshake.js';
-import { EVICTION_REMEDY, parseEvictionPolicy, ignoresMinReplicas } from './server-info.js';
+import { EVICTION_REMEDY, parseEvictionPolicy, parseMemory, ignoresMinReplicas } from './server-info.js';
 
 /** The error texts for a lock with `replicas` if a command that it needs is unavailable. */
 export const NO_WAIT = 'this Redis has no WAIT, which "replicas" needs; grant it to this user, or remove "replicas"';
@@ -21,21 +21,27 @@ export function warnAboutServer(
 ): void {
   const policy = parseEvictionPolicy(info);
   if (policy) {
+    const refusal = parseMemory(info)
+      ? ' While it evicts, idempotent calls that find no stored result are refused. Turning this warning off lets ' +
+        'them run, perhaps for the second time.'
+      : '';
     own.warn(
       'EVICTION_ENABLED',
-      `This Redis has maxmemory-policy ${policy}: when its memory is full it evicts locks. ${EVICTION_REMEDY}`,
+      `This Redis has maxmemory-policy ${policy}: when its memory is full it evicts locks and stored results. ` +
+        EVICTION_REMEDY +
+        refusal,
     );
   }
   if (info !== '' && !/^maxmemory_policy:\S/m.test(info)) {
     dedupedWarnings.warn(
-      'EVICTION_UNKNOWN',
-      'This Redis does not report its maxmemory-policy, so it may evict locks when its memory is full. ' +
+      'EVICTION_ENABLED',
+      'This Redis does not report its maxmemory-policy, so it may evict locks and stored results when its memory is full. ' +
         EVICTION_REMEDY,
     );
   }
   if (noInfo) {
     dedupedWarnings.warn(
-      'EVICTION_UNKNOWN',
+      'EVICTION_ENABLED',
       `This Redis has no INFO (${noInfo.message.trim()}), so its eviction policy cannot be checked. ` + EVICTION_REMEDY,
     );
     if (acks.includes('quorum')) {
