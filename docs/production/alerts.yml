@@ -57,7 +57,7 @@ groups:
           remedy: >-
             "unreachable" and "node_away": check Redis and the network. "polling": allow the Redis user to subscribe. "renewal_overdue": see
             LockRenewalOverdue. "replicas_missing": bring the replicas back. "refusing" and "partly_refusing": the log line REDIS_REFUSING
-            names the cause, which is memory, disk, too few replicas, permissions, a connection to a replica, or overload.
+            names the cause, which is memory, eviction, disk, too few replicas, permissions, a connection to a replica, or overload.
 
       # A task that isn't paused or removed was due twice, not counting retries, and no node ran it. Each of the three rules covers the
       # tasks that are due at least twice in its window: 10 minutes, 3 hours or 50 hours. New series need care:
