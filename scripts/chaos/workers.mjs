@@ -83,8 +83,8 @@ export class Workers {
 
   #start() {
     const number = ++this.#number;
-    // Every second worker has a thread that renews its locks while its event loop is blocked.
-    const watchdog = number % 2 === 0 ? 'thread' : 'main';
+    // Every third worker has no thread, like a bundled app, so it loses its locks while its event loop is blocked.
+    const watchdog = number % 3 === 0 ? 'main' : undefined;
     const { routes, ...config } = this.#config;
     const worker = new Worker({
       ...config,

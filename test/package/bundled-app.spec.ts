@@ -31,6 +31,8 @@ const APP = `
   class App {}
   NestFactory.createApplicationContext(App).then((app) => app.close());
   const locks = createLockClient({ connection: process.argv[2], prefix: id, watchdog: 'thread', commandTimeout: '20s', logger: { warn: console.log } });
+  const plain = createLockClient({ connection: process.argv[2], prefix: id, commandTimeout: '20s', logger: { warn: (line) => console.log('by default:', line) } });
+  plain.run('stock', () => plain.health()).then(({ status, watchdog }) => console.log('health:', status, watchdog)).finally(() => plain.close());
   locks.run('order', () => console.log('ran under the lock')).finally(() => locks.close());
 `;
 
@@ -58,6 +60,8 @@ describeWithRedis('An app that esbuild has bundled with the library', () => {
       expect(stdout).toContain('<user2> of "user:<user2>" may name the wrong argument');
       expect(stdout).toContain('Mark nestjs-redis-lock as external');
       expect(stdout).toContain('ran under the lock');
+      expect(stdout).toContain('health: up main');
+      expect(stdout).not.toContain('by default:');
     } finally {
       await rm(folder, { recursive: true });
     }

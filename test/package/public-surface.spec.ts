@@ -39,7 +39,7 @@ describe('The public surface', () => {
       fencing: true,
       backoff: { initial: 50, max: 1_000 },
       slowWait: 1_000,
-      watchdog: 'main',
+      watchdog: 'auto',
       watchTransactions: true,
       maxBlocked: 60_000,
       debug: false,

@@ -39,7 +39,12 @@ describeWithRedis('LockHealthIndicator', () => {
   test('reports up with the problems if terminus has no degraded status', async () => {
     const module = await fixture.module(healthApp);
     const problems = [{ reason: 'polling', message: 'Allow pub/sub.' }] as const;
-    module.get(LockService).health = async () => ({ status: 'degraded', roundTripMs: 1.26, problems });
+    module.get(LockService).health = async () => ({
+      status: 'degraded',
+      roundTripMs: 1.26,
+      problems,
+      watchdog: 'main',
+    });
     const details = { roundTripMs: 1.3, problems };
     const indicator = module.get(LockHealthIndicator);
     expect(await indicator.isHealthy('redis')).toEqual({ redis: { status: 'degraded', ...details } });

@@ -22,7 +22,7 @@ const {
   together = 0,
   ttls = [500, 900],
   kinds = {},
-  watchdog = 'main',
+  watchdog,
   library,
   credentialsFile,
 } = JSON.parse(process.argv[2] ?? '{}');

@@ -9,7 +9,7 @@ const TTL_MS = 2_000;
 
 // The thread starts long after the process, so the two clocks are far apart unless they are aligned.
 await sleep(3 * TTL_MS);
-const module = RedisLockModule.forRoot({ connection: process.env['REDIS_URL'] ?? '', watchdog: 'thread' });
+const module = RedisLockModule.forRoot({ connection: process.env['REDIS_URL'] ?? '' });
 const app = await NestFactory.createApplicationContext(module, { logger: ['error'] });
 const locks = app.get(LockService);
 

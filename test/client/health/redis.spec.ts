@@ -9,7 +9,7 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { knownProblems, reasonsOf, untilHealth } from './until-health.js';
 
-const UP = { status: 'up', roundTripMs: expect.any(Number), problems: [] };
+const UP = { status: 'up', roundTripMs: expect.any(Number), problems: [], watchdog: 'main' };
 
 describeWithRedisServer('The health of a client of one Redis', () => {
   const fixture = LockFixture.use();
@@ -177,6 +177,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
       status: 'down',
       roundTripMs: undefined,
       problems: [expect.objectContaining({ reason: 'shutdown' })],
+      watchdog: 'main',
     };
     expect(await client.health()).toEqual(down);
     await client.close();

@@ -6,31 +6,8 @@ import { Lease } from '../../../libs/redis-lock/src/engine/holding/hold.js';
 import { now } from '../../../libs/redis-lock/src/shared/clock.js';
 import { newPage, slotsIn, type Slot } from '../../../libs/redis-lock/src/thread/slots.js';
 import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedis, describeWithRedisServer, testWithRedisServer } from '../../support/redis.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
-
-describeWithRedisServer('A watchdog with a thread', () => {
-  const fixture = LockFixture.use();
-
-  // blocked.serial.spec.ts has the other kinds of locks, and the limits.
-  test('keeps the lock of a process whose event loop is blocked for longer than the lease', async () => {
-    const holder = fixture.process(new URL('../../support/lock-process.mjs', import.meta.url), {
-      url: `${fixture.server.url}?connectionName=holder`,
-      client: { watchdog: 'thread', maxBlocked: '1h' },
-      hold: [{ key: 'order', options: { ttl: '6s' } }],
-    });
-    await holder.waitForEvent('obtained');
-    // For commands, for messages, and the thread's.
-    await waitFor(async () => String(await fixture.redis.client('LIST')).split(' name=holder ').length > 3);
-    holder.writeLine('block 6500');
-    await holder.waitForEvent('awake');
-    expect(await fixture.client().tryAcquire('order')).toBeNull();
-    holder.writeLine('release order');
-    expect(await Promise.race([holder.waitForEvent('done'), holder.waitForEvent('failed')])).toMatchObject({
-      event: 'done',
-    });
-  });
-});
 
 test('A lease has no time left once the watchdog thread finds that the lock is gone', () => {
   const standby = { isGone: false, until: undefined, set: () => {}, end: () => {} };
@@ -80,6 +57,16 @@ describeWithRedis('A watchdog whose thread cannot run', () => {
     expect(warnings).toEqual([expect.stringContaining('could not be cloned')]);
   });
 
+  test.each<[why: string, options: Partial<LockClientOptions>]>([
+    ['has no file', {}],
+    ['cannot reach a memory store', { connection: undefined, store: 'memory' }],
+  ])('falls back by default if it %s, which only the health check tells', async (_, options) => {
+    const client = fixture.client(options);
+    expect(await client.health()).toMatchObject({ status: 'up', problems: [], watchdog: 'main' });
+    expect(await client.run('order', () => 'ran')).toBe('ran');
+    expect(fixture.warnings).toEqual([]);
+  });
+
   test('also warns on a client that only joins locks', async () => {
     const [holder, guest] = [fixture.client(), fixture.client({ watchdog: 'thread' })];
     const lock = await holder.acquire('job');
@@ -89,24 +76,26 @@ describeWithRedis('A watchdog whose thread cannot run', () => {
   });
 });
 
-const slotOf = (text: object): Slot => {
+const LEASE = { key: 'order ⚡', member: 'wéb#1', token: 1_800_000_000_000_001, share: { permits: 2, limit: 5 } };
+
+const slotOf = (): Slot => {
   const [slot] = slotsIn(newPage(448));
   if (!slot) throw new Error('A page has slots');
-  slot.describe(JSON.stringify(text));
+  slot.describe(7, LEASE);
   slot.hold();
   return slot;
 };
 
 test('A slot that is released during a renewal is free only after the renewal', () => {
-  const slot = slotOf({ key: 'order ⚡' });
-  expect(slot.claim()).toEqual({ key: 'order ⚡' });
+  const slot = slotOf();
+  expect(slot.claim()).toEqual({ client: 7, ...LEASE });
   expect([slot.claim(), slot.release(), slot.isFree]).toEqual([undefined, false, false]);
   slot.settle(false);
   expect(slot.isFree).toBe(true);
 });
 
 test('A slot whose lock is gone is free once its owner has released it', () => {
-  const slot = slotOf({});
+  const slot = slotOf();
   slot.claim();
   slot.settle(true);
   expect([slot.isGone, slot.isFree, slot.claim()]).toEqual([true, false, undefined]);

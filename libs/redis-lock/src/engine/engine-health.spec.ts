@@ -13,7 +13,12 @@ describe('The health of a client', () => {
 
   test('is up whenever the store replies, if the store has no health check', async () => {
     const { client, link } = fixture.client();
-    expect(await client.health()).toEqual({ status: 'up', roundTripMs: expect.any(Number), problems: [] });
+    expect(await client.health()).toEqual({
+      status: 'up',
+      roundTripMs: expect.any(Number),
+      problems: [],
+      watchdog: 'main',
+    });
     link.inspect = never;
     const check = outcomeOf(client.health({ timeout: 300 }));
     await fixture.pass(290);

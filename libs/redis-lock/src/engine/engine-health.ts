@@ -21,7 +21,7 @@ export class EngineHealth {
   ) {}
 
   /** Pings the store. Never rejects, and resolves after `timeoutMs` at the latest. */
-  async check(timeoutMs: number): Promise<LockHealth> {
+  async check(timeoutMs: number): Promise<Omit<LockHealth, 'watchdog'>> {
     const { roundTripMs, problems } = await this.ping(timeoutMs);
     const all = [...problems, ...this.renewalProblems()];
     return { status: statusOf(all), roundTripMs, problems: all };

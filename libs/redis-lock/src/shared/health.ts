@@ -39,6 +39,11 @@ export interface LockHealth {
   readonly roundTripMs: number | undefined;
   /** What is wrong. Empty if the status is `up`. */
   readonly problems: readonly LockProblem[];
+  /**
+   * `thread` if a blocked event loop keeps its locks, and `main` if the watchdog's thread is off or can't run. That
+   * doesn't affect the status. For the reason, set the option `watchdog: 'thread'`, which logs it.
+   */
+  readonly watchdog: 'main' | 'thread';
 }
 
 const FATAL: readonly LockProblemReason[] = ['unreachable', 'refusing', 'shutdown'];

@@ -1,6 +1,7 @@
 import type { ClientSettings } from '../engine/model/settings.js';
 import type { RedisCredentialsProvider } from '../store/redis/ioredis/credentials.js';
-import { toCloneableSource } from '../store/redis/ioredis/cloneable-source.js';
+import { tlsOptionsIn, toCloneableSource } from '../store/redis/ioredis/cloneable-source.js';
+import { isReplaced } from '../store/redis/ioredis/is-mock.js';
 import type { RedisConnectionSource } from '../store/redis/ioredis/open-connection.js';
 import type { ClientSource } from './messages.js';
 
@@ -10,16 +11,19 @@ interface Servers {
   readonly credentials: RedisCredentialsProvider | undefined;
 }
 
-/** What another thread needs to renew the locks of this client. Undefined if it can't reach them. */
-export function toClientSource(
-  { connection, nodes, credentials }: Servers,
-  settings: ClientSettings,
-): ClientSource | undefined {
-  if (!connection && !nodes) return undefined;
+/**
+ * What another thread needs to renew the locks of this client.
+ * @throws if that thread can't reach them.
+ */
+export function toClientSource({ connection, nodes, credentials }: Servers, settings: ClientSettings): ClientSource {
+  if (!connection && !nodes) throw new Error('the thread only supports "connection" and "nodes"');
+  // The thread has the real ioredis, and would connect to an address that a test has meant to hide.
+  if ([connection ?? nodes].flat().some(isReplaced)) throw new Error('ioredis or its client is a mock');
   const { prefix, commandTimeoutMs, nodeTimeoutMs, fencing, maxBlockedMs } = settings;
   const source = { connection: connection && toCloneableSource(connection), nodes: nodes?.map(toCloneableSource) };
   return {
     ...source,
+    tls: [source.connection ?? source.nodes].flat().flatMap(tlsOptionsIn),
     hasCredentials: credentials !== undefined,
     prefix,
     commandTimeoutMs,

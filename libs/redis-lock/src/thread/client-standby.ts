@@ -4,7 +4,7 @@ import type { Notices } from '../shared/warnings.js';
 import { time } from '../shared/time.js';
 import type { Standby, StandbyLease, WatchedLease } from '../engine/holding/standby.js';
 import type { Login } from '../store/redis/ioredis/login.js';
-import type { ClientSource } from './messages.js';
+import { CHECK_MS, type ClientSource } from './messages.js';
 import { FIELD, type Slot } from './slots.js';
 import { StandbyThread } from './standby-thread.js';
 import { detailsOf } from '../shared/lock.errors.js';
@@ -15,39 +15,71 @@ import { detailsOf } from '../shared/lock.errors.js';
  */
 const BLOCKED_MS = 3 * LINGER_MS;
 
-/** Connects one client to the standby thread. If the thread can't run, this warns once, and locks work without it. */
-export class ClientStandby implements Standby {
-  private joined: { readonly thread: StandbyThread; readonly client: number } | undefined;
-  private isDisabled = false;
+/** Locks share a heartbeat for this long, in ms, because one for each would cost too much. */
+const HEARTBEAT_MS = 50;
 
-  /** @param sourceOf returns undefined if there is nothing that another thread could connect to. */
+/**
+ * For a shorter lease, in ms, the thread connects in advance. With a longer one, there is time for that once its
+ * renewal is late, so most processes never pay for the connection.
+ */
+const SHORT_LEASE_MS = 10_000;
+
+interface Joined {
+  readonly thread: StandbyThread;
+  readonly client: number;
+  readonly tls: ClientSource['tls'];
+}
+
+/** Connects one client to the standby thread. If the thread can't run, locks work without it. */
+export class ClientStandby implements Standby {
+  private joined: Joined | undefined;
+  private isDisabled = false;
+  private isConnected = false;
+  /** When the last heartbeat and the last TLS options were sent, on the monotonic clock. */
+  private beatAt = -Infinity;
+  private tlsAt = -Infinity;
+
+  /**
+   * @param sourceOf throws if there is nothing that another thread could connect to.
+   * @param isRequired whether the app has asked for the thread. It then connects at once, and warns if it can't start.
+   */
   constructor(
-    private readonly sourceOf: () => ClientSource | undefined,
+    private readonly sourceOf: () => ClientSource,
+    private readonly isRequired: boolean,
     private readonly warnings: Notices,
     private readonly logins: readonly (Login | undefined)[] = [],
   ) {}
+
+  get isAvailable(): boolean {
+    return !this.isDisabled;
+  }
 
   start(): void {
     if (this.joined || this.isDisabled) return;
     try {
       const source = this.sourceOf();
-      if (!source) throw new Error('the thread only supports "connection" and "nodes"');
-      this.joined = StandbyThread.join(source, this.logins, (failure) => this.giveUp(failure));
+      const joined = StandbyThread.join(source, this.logins, (failure, hasStarted) => this.giveUp(failure, hasStarted));
+      this.joined = { ...joined, tls: source.tls };
+      if (this.isRequired) this.connect(this.joined);
     } catch (error) {
-      this.giveUp(error);
+      this.giveUp(error, false);
     }
   }
 
-  watch({ key, member, token, share }: WatchedLease): StandbyLease | undefined {
-    // The last heartbeat may be old, because there are none while no lock is held.
-    this.heartbeat();
-    const { thread, client } = this.joined ?? {};
-    const slot = thread?.slotFor(JSON.stringify({ client, key, member, token, share }));
-    return thread && slot && new SlotLease(thread, slot);
+  watch(lease: WatchedLease, leaseMs: number, at: Moment): StandbyLease | undefined {
+    const { joined } = this;
+    if (!joined) return undefined;
+    // The last heartbeat may be old, because there are none while no lock is held. Fake timers can set the clock back.
+    if (Math.abs(at.monotonic - this.beatAt) >= HEARTBEAT_MS) this.heartbeat();
+    if (leaseMs < SHORT_LEASE_MS) this.connect(joined);
+    const slot = joined.thread.slotFor(joined.client, lease);
+    return slot && new SlotLease(joined.thread, slot);
   }
 
   heartbeat(): void {
     if (!this.joined) return;
+    this.beatAt = time.now();
+    this.sendTls(this.joined);
     const { silentMs, renewals } = this.joined.thread.heartbeat();
     if (silentMs < BLOCKED_MS || renewals === 0) return;
     this.warnings.warn(
@@ -64,10 +96,28 @@ export class ClientStandby implements Standby {
     await joined?.thread.leave(joined.client);
   }
 
-  private giveUp(reason: unknown): void {
+  private connect({ thread, client }: Joined): void {
+    if (this.isConnected) return;
+    this.isConnected = true;
+    thread.post({ connect: client });
+  }
+
+  /** The thread can't ask for a renewed certificate when it needs one, because this thread is blocked then. */
+  private sendTls({ thread, client, tls }: Joined): void {
+    if (tls.length === 0 || Math.abs(this.beatAt - this.tlsAt) < LINGER_MS / 2) return;
+    this.tlsAt = this.beatAt;
+    try {
+      thread.post({ client, tls });
+    } catch {
+      // A getter has thrown, as while its file is replaced. The thread keeps the last certificate.
+    }
+  }
+
+  private giveUp(reason: unknown, hasStarted: boolean): void {
     if (this.isDisabled) return;
     this.isDisabled = true;
     this.joined = undefined;
+    if (!this.isRequired && !hasStarted) return;
     this.warnings.warn(
       'WATCHDOG_UNAVAILABLE',
       'The watchdog thread is unavailable, so a blocked event loop can lose locks: ' + detailsOf(reason),
@@ -105,7 +155,7 @@ class SlotLease implements StandbyLease {
     if (this.isHeld) return;
     this.isHeld = true;
     this.slot.hold();
-    this.thread.checkBy(at + lateMs);
+    if (lateMs < 2 * CHECK_MS.max) this.thread.checkBy(at + lateMs);
   }
 
   end(): void {

@@ -6,6 +6,8 @@ import type { Page } from './slots.js';
 export interface ClientSource {
   readonly connection: RedisConnectionSource | undefined;
   readonly nodes: readonly RedisConnectionSource[] | undefined;
+  /** The objects with TLS options inside the two. A clone keeps their identity. */
+  readonly tls: readonly object[];
   /** Whether nothing may connect before the owner has sent a secret. */
   readonly hasCredentials: boolean;
   readonly prefix: string;
@@ -25,9 +27,14 @@ export interface ServerRef {
 export type ThreadMessage =
   | { readonly opened: number; readonly source: ClientSource; readonly secrets: (Secret | undefined)[] }
   | (ServerRef & { readonly secret: Secret })
+  | { readonly client: number; readonly tls: ClientSource['tls'] }
+  | { readonly connect: number }
   | { readonly closed: number }
   | { readonly page: Page }
   | { readonly lookAt: number };
+
+/** How long the standby thread waits before it checks the slots again, in ms. */
+export const CHECK_MS = { min: 5, max: 1_000 };
 
 /** The indexes into {@link Pulse}. */
 export const PULSE = {
@@ -37,6 +44,8 @@ export const PULSE = {
   renewals: 1,
   /** When the standby thread checks the slots next, on the same clock. */
   lookAt: 2,
+  /** 1 once the standby thread has loaded. */
+  hasStarted: 3,
 } as const;
 
 /** The shared memory in which the threads publish their own state. */

@@ -18,7 +18,7 @@ export const describeWithTls = describeIf(
 export class Certificate {
   private readonly directory = mkdtempSync(join(tmpdir(), 'redis-lock-tls-'));
   readonly file = join(this.directory, 'certificate.pem');
-  private readonly keyFile = join(this.directory, 'key.pem');
+  readonly keyFile = join(this.directory, 'key.pem');
 
   constructor(altNames = 'DNS:localhost,IP:127.0.0.1') {
     const made = ['-keyout', this.keyFile, '-out', this.file, '-days', '2', '-subj', '/CN=localhost'];

@@ -36,12 +36,12 @@ export const waiters: Parse<number> = (value, option, subject) => {
     : throwInvalidOption(option, value, 'a non-negative integer or Infinity', subject);
 };
 
-function either<const Choice extends string>(one: Choice, other: Choice): Parse<Choice> {
+function either<const Choice extends string>(...choices: Choice[]): Parse<Choice> {
+  const names = choices.map((choice) => `'${choice}'`);
+  const expected = `${names.slice(0, -1).join(', ')} or ${names.at(-1)}`;
   return (value, option, subject) => {
     const parsed = typeof value === 'string' ? value.trim() : value;
-    return parsed === one || parsed === other
-      ? (parsed as Choice)
-      : throwInvalidOption(option, value, `'${one}' or '${other}'`, subject);
+    return choices.find((choice) => choice === parsed) ?? throwInvalidOption(option, value, expected, subject);
   };
 }
 
@@ -49,7 +49,7 @@ export const onLost: Parse<'throw' | 'warn'> = either('throw', 'warn');
 
 export const release: Parse<'await' | 'background'> = either('await', 'background');
 
-export const watchdog: Parse<'main' | 'thread'> = either('main', 'thread');
+export const watchdog: Parse<'auto' | 'main' | 'thread'> = either('auto', 'main', 'thread');
 
 export const abortSignal: Parse<AbortSignal> = (value, option, subject) => {
   const signal = value as AbortSignal;

@@ -5,14 +5,16 @@ import type { RenewCommand } from '../../store/lock-store.js';
 export type WatchedLease = Pick<RenewCommand, 'key' | 'member' | 'token' | 'share'>;
 
 /**
- * Work that computes for 40 s under a 30 s lease blocks the timer that would renew it. With `watchdog: 'thread'`, the
- * *standby* renews leases from another thread whenever this one is late.
+ * Work that computes for 40 s under a 30 s lease blocks the timer that would renew it. The *standby* renews
+ * leases from another thread whenever this one is late.
  */
 export interface Standby {
+  /** False once the thread has failed to start, has ended, or was closed. */
+  readonly isAvailable: boolean;
   /** Starts the thread without waiting for it. Call this while an acquire command is in flight. */
   start(): void;
-  /** Registers a lease with the thread. Returns undefined if that isn't possible. */
-  watch(lease: WatchedLease): StandbyLease | undefined;
+  /** Registers a lease of this length that was acquired at `at`. Returns undefined if that isn't possible. */
+  watch(lease: WatchedLease, leaseMs: number, at: Moment): StandbyLease | undefined;
   /**
    * Signals that this thread is running. After `maxBlocked` without a heartbeat, the standby stops renewing its leases.
    */

@@ -1,6 +1,6 @@
 import { lookup, resolveSrv } from 'node:dns';
 import type { ClusterOptions, RedisOptions } from 'ioredis';
-import { isClient, isCluster, nodesOf, type RedisConnectionSource } from './open-connection.js';
+import { isClient, isCluster, nodesOf, type RedisClusterNodes, type RedisConnectionSource } from './open-connection.js';
 
 /** Functions among ioredis options that we replace anyway. */
 const REPLACED = [
@@ -27,6 +27,14 @@ export function toCloneableSource(source: RedisConnectionSource): RedisConnectio
     return { cluster: [...nodesOf(source)], options: { ...toCloneable(options), redisOptions } };
   }
   return toCloneable(isClient(source) ? (source.options as RedisOptions) : source);
+}
+
+/** The objects with TLS options in a cloneable source. The app may assign a renewed certificate to them. */
+export function tlsOptionsIn(source: unknown): object[] {
+  if (typeof source !== 'object' || source === null) return [];
+  const { tls, sentinelTLS, cluster = [], options } = source as RedisOptions & Partial<RedisClusterNodes>;
+  const own = [tls, sentinelTLS].filter((each) => typeof each === 'object' && each !== null);
+  return [...own, ...[cluster, options?.redisOptions].flat().flatMap(tlsOptionsIn)];
 }
 
 function toCloneable<Options extends object>(options: Options): Options {

@@ -1,0 +1,133 @@
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { promisify } from 'node:util';
+import { afterEach, expect, jest, test } from '@jest/globals';
+import { Redis } from 'ioredis';
+import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
+import type * as Library from 'nestjs-redis-lock';
+import { freePort } from '../../../scripts/lib/servers.mjs';
+import { Certificate, describeWithTls } from '../../store/redis/topologies/certificate.js';
+import { LockFixture } from '../../support/lock-fixture.js';
+import { describeWithRedisServer } from '../../support/redis.js';
+import { waitFor } from '../../support/wait-for.js';
+
+/** A client of the built package, since only that has the thread's file. */
+async function builtClient(fixture: LockFixture, options: Partial<LockClientOptions> = {}): Promise<LockClient> {
+  const built = new URL('../../../dist/esm/core/index.js', import.meta.url);
+  const { createLockClient } = (await import(built.href)) as typeof Library;
+  const logger = { warn: (line: string) => fixture.warnings.push(line) };
+  const defaults = { connection: fixture.url, commandTimeout: '10s', slowWait: Infinity, logger } as const;
+  const client = createLockClient({ ...defaults, shutdown: { drain: 0 }, ...options });
+  fixture.closeLater(async () => client.close());
+  return client;
+}
+
+/** A client has one for commands, one for messages after it has held a lock for a second, and the thread's. */
+const connections = async (redis: Redis, name: string): Promise<number> =>
+  String(await redis.client('LIST')).split(` name=${name} `).length - 1;
+
+describeWithRedisServer("By default, the watchdog's thread", () => {
+  const fixture = LockFixture.use();
+  afterEach(() => void jest.restoreAllMocks());
+
+  // blocked.serial.spec.ts has the other kinds of locks, and the limits.
+  test('keeps the lock of a process whose event loop is blocked for longer than the lease', async () => {
+    const holder = fixture.process(new URL('../../support/lock-process.mjs', import.meta.url), {
+      url: `${fixture.server.url}?connectionName=holder`,
+      hold: [{ key: 'order', options: { ttl: '6s' } }],
+    });
+    await holder.waitForEvent('obtained');
+    await waitFor(async () => (await connections(fixture.redis, 'holder')) === 3);
+    holder.writeLine('block 6500');
+    await holder.waitForEvent('awake');
+    expect(await fixture.client().tryAcquire('order')).toBeNull();
+    holder.writeLine('release order');
+    expect(await Promise.race([holder.waitForEvent('done'), holder.waitForEvent('failed')])).toMatchObject({
+      event: 'done',
+    });
+  });
+
+  test('connects in advance only for a short lease', async () => {
+    for (const [name, ttl] of Object.entries({ long: 10_000, short: 9_999 })) {
+      const client = await builtClient(fixture, { connection: `${fixture.url}?connectionName=${name}` });
+      await client.acquire(name, { ttl });
+      expect(await client.health()).toMatchObject({ status: 'up', watchdog: 'thread' });
+    }
+    const counts = async () => [await connections(fixture.redis, 'long'), await connections(fixture.redis, 'short')];
+    await waitFor(async () => (await counts())[1] === 3);
+    expect(await counts()).toEqual([2, 3]);
+  });
+
+  test.each<[string, () => Partial<LockClientOptions>, string]>([
+    ["runs with the app's own client", () => ({ connection: fixture.userClient() }), 'thread'],
+    ["is off with watchdog: 'main'", () => ({ watchdog: 'main' }), 'main'],
+    [
+      'is off if the settings contain a function',
+      () => ({ connection: { host: '127.0.0.1', port: fixture.server.port, lookup: () => undefined } as object }),
+      'main',
+    ],
+    [
+      'is off if a test has mocked ioredis',
+      () => {
+        jest.spyOn(Redis.prototype, 'sendCommand');
+        return {};
+      },
+      'main',
+    ],
+    [
+      "is off if a test's client hides its address",
+      () => {
+        const duplicate = (override?: object): Redis => fixture.userClient().duplicate(override);
+        return { connection: { options: { port: 1 }, defineCommand: () => undefined, duplicate } };
+      },
+      'main',
+    ],
+  ])('%s, without a log line', async (_, optionsOf, watchdog) => {
+    const client = await builtClient(fixture, optionsOf());
+    expect(await client.run('order', async () => client.health())).toMatchObject({ status: 'up', watchdog });
+    expect(fixture.warnings).toEqual([]);
+  });
+
+  const permission = process.allowedNodeEnvironmentFlags.has('--permission') ? 'permission' : 'experimental-permission';
+  const network = process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['--allow-net'] : [];
+
+  test.each([
+    ['as usual', [], 'thread'],
+    ['that may not start threads', [`--${permission}`, '--allow-fs-read=*', ...network], 'main'],
+  ])('lets a CommonJS script exit %s', async (_, flags, watchdog) => {
+    const script = `
+      const { createLockClient } = require('nestjs-redis-lock/core');
+      const locks = createLockClient({ connection: process.argv[1], ttl: '5s', commandTimeout: '10s', slowWait: Infinity, logger: console });
+      locks.run('order', () => locks.health()).then(({ watchdog }) => console.log(watchdog)).then(() => locks.close());
+    `;
+    const args = [...flags, '--eval', script, fixture.url];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname });
+    expect(stdout).toBe(`${watchdog}\n`);
+  });
+});
+
+describeWithTls("The watchdog's thread", () => {
+  const fixture = LockFixture.use();
+
+  test('presents a renewed client certificate', async () => {
+    const [own, first, second] = [new Certificate(), new Certificate(), new Certificate()];
+    fixture.closeLater(() => [own, first, second].forEach((each) => each.remove()));
+    const port = await freePort();
+    const server = await fixture.ownRedis(...own.serverArgs(port));
+    const admin = fixture.userClient({}, server.url);
+    const tls = { ca: readFileSync(own.file) };
+    const renewTo = async ({ file, keyFile }: Certificate): Promise<void> => {
+      Object.assign(tls, { cert: readFileSync(file), key: readFileSync(keyFile) });
+      await admin.config('SET', 'tls-ca-cert-file', file);
+      await admin.config('SET', 'tls-auth-clients', 'yes');
+      await admin.client('KILL', 'TYPE', 'NORMAL');
+    };
+    await renewTo(first);
+    const client = await builtClient(fixture, { connection: { host: '127.0.0.1', port, tls, connectionName: 'app' } });
+    const lock = await client.acquire('order', { ttl: '9s' });
+    await waitFor(async () => (await connections(admin, 'app')) === 3);
+    await renewTo(second);
+    await waitFor(async () => (await connections(admin, 'app')) === 3);
+    expect(await lock.release()).toBe('released');
+  });
+});
