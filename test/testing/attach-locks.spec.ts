@@ -46,17 +46,51 @@ describeWithRedis('An instance that Nest did not build', () => {
     );
   });
 
-  test('throws the same error on the first call with useFactory and useValue', async () => {
+  test('gets its service before any hook with useFactory and useValue, also for an override', async () => {
+    class Special extends Orders {
+      early = '';
+
+      async onModuleInit(): Promise<void> {
+        this.early = await (this as Orders).buy(8);
+      }
+
+      override async buy(): Promise<string> {
+        return currentLock().key;
+      }
+    }
+    const providers = [
+      { provide: 'FACTORY', useFactory: () => new Special('factory') },
+      { provide: 'VALUE', useValue: new Orders('value') },
+      { provide: 'FROZEN', useValue: Object.freeze(new Orders('frozen')) },
+    ];
+    // The second application gets the same value as the first.
+    for (let round = 0; round < 2; round++) {
+      const app = await fixture.module({ providers });
+      expect([app.get<Special>('FACTORY').early, await app.get<Orders>('VALUE').buy(7)]).toEqual([
+        'order:8',
+        'value 7 order:7',
+      ]);
+      await app.close();
+    }
+  });
+
+  test('keeps the client that attachLocks gave a provider, and gets none if several services could be meant', async () => {
+    class Special extends Orders {
+      override async buy(): Promise<string> {
+        return 'unlocked';
+      }
+    }
+    const own = attachLocks(new Orders('own'), fixture.client({ enabled: false }));
     const app = await fixture.module({
+      imports: [RedisLockModule.forRoot({ store: 'memory', prefix: 'other', isGlobal: false })],
       providers: [
-        { provide: 'FACTORY', useFactory: () => new Orders('factory') },
-        { provide: 'VALUE', useValue: new Orders('value') },
+        { provide: 'OWN', useValue: own },
+        { provide: Special, useFactory: () => new Special('special') },
       ],
     });
-    for (const token of ['FACTORY', 'VALUE']) {
-      const error = await rejection(Promise.resolve().then(async () => app.get<Orders>(token).buy(7)));
-      expect((error as Error).message).toMatch(/^Orders\.buy is locked/);
-    }
+    await fixture.lockElsewhere('order:7');
+    expect(await own.buy(7)).toBe('own 7 order:7');
+    await expect(async () => app.get(Special).buy()).rejects.toThrow('has no LockService');
   });
 
   test('has the same error as a call in a constructor, whose remedy works', async () => {

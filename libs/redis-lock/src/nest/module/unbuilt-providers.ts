@@ -1,0 +1,30 @@
+import type { ModulesContainer } from '@nestjs/core';
+import { methodLocksOf } from '../locked/method-lock-registry.js';
+import { attachLockService, injectedService } from '../locked/wrap-method.js';
+import { providersIn } from '../service/discovery.js';
+import type { LockService } from '../service/lock.service.js';
+import { isMock } from '../service/mocked-service.js';
+import type { LockInstances } from './lock-instances.js';
+
+/** Gives their lock services to the providers from `useFactory` and `useValue`, into which Nest injects nothing. */
+export function serveUnbuiltProviders(modules: ModulesContainer, instances: LockInstances): void {
+  for (const [type, wrapper] of providersIn(modules)) {
+    if (!wrapper.isNotMetatype) continue;
+    const methodLocks = [...methodLocksOf(type).values()].flat();
+    for (const name of new Set(methodLocks.filter(({ call }) => call).map(({ instance }) => instance))) {
+      const [locks, other] = instances.named(name);
+      // If several services have this name, the provider gets none. Its overrides then throw, like its other methods.
+      if (locks) serve(wrapper.instance as object, other ? undefined : locks, name);
+    }
+  }
+}
+
+function serve(provider: object, locks: LockService | undefined, name: string | undefined): void {
+  try {
+    const own = injectedService(provider, name) as LockService | undefined;
+    // Tests may pass one object to one application after another.
+    if (!own || (!isMock(own) && own.engine.shutdown.state === 'closed')) attachLockService(provider, locks, name);
+  } catch {
+    // It's frozen, has no instance outside a request, or is a proxy whose traps throw there.
+  }
+}
