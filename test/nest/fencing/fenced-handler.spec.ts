@@ -110,6 +110,7 @@ describeWithRedis('Fencing a request', () => {
 
   test.each([
     ['report:<id>', {}, 'must start with one of'],
+    ['report', { keep: 3_600 }, "Write '3600s'"],
     ['report', { keep: 0 }, 'option "keep"'],
     ['report', { required: 'no' }, 'option "required"'],
     ['report', { ttl: '1s' }, 'unknown option "ttl"'],

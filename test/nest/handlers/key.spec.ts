@@ -164,11 +164,11 @@ describeWithRedis('The key of @LockedHandler', () => {
       expect(fixture.logs.of('error').join()).toMatch(/VoucherController\.byUser.*<user\.id>.*undefined/);
     });
 
-    test(`is built before the pipes run, so 9 and 09 differ without :int, on ${platform}`, async () => {
+    test(`is built before the pipes run, so a value that they refuse takes the lock too, on ${platform}`, async () => {
       const { server, acquired } = await start();
-      expect((await server.post('/piped/09')).json).toEqual({ voucherId: 9, held: 'voucher:09' });
+      expect((await server.post('/piped/9')).json).toEqual({ voucherId: 9, held: 'voucher:9' });
       expect((await server.post('/piped/nine')).status).toBe(400);
-      expect(acquired.map(({ key }) => key)).toEqual(['voucher:09', 'voucher:nine']);
+      expect(acquired.map(({ key }) => key)).toEqual(['voucher:9', 'voucher:nine']);
       await fixture.expectNothingLocked();
     });
   }

@@ -6,7 +6,14 @@ import { CommandHandler, EventsHandler, QueryHandler } from '@nestjs/cqrs';
 import { OnEvent } from '@nestjs/event-emitter';
 import { EventPattern, MessagePattern } from '@nestjs/microservices';
 import { Cron, Interval, Timeout } from '@nestjs/schedule';
-import { IdempotentHandler, Locked, LockedHandler, LockService } from 'nestjs-redis-lock';
+import {
+  FencedHandler,
+  IdempotentHandler,
+  Locked,
+  LockedHandler,
+  LockService,
+  type RedisLockModuleOptions,
+} from 'nestjs-redis-lock';
 import { NestFixture } from '../support/nest-fixture.js';
 import { describeWithRedis } from '../../support/redis.js';
 
@@ -105,8 +112,51 @@ describeWithRedis('@LockedHandler where Nest runs no interceptors', () => {
     expect(fixture.logs.of('warn').filter((line) => line.includes('interceptors'))).toEqual([]);
   });
 
-  describe('in a package that the module does not know', () => {
-    async function start() {
+  test("fails the startup for @FencedHandler on a service's method", async () => {
+    class Reports {
+      @FencedHandler('report')
+      async write(): Promise<void> {}
+    }
+    await expect(fixture.module({ providers: [Reports] })).rejects.toThrow(/Reports\.write does nothing.*fence\(\)/);
+  });
+
+  test('lets a locked route call another route, whose lock it then lacks', async () => {
+    @Controller()
+    class Routes {
+      @Get('outer')
+      @LockedHandler('outer')
+      async outer(): Promise<string[]> {
+        return this.inner();
+      }
+
+      @Get('inner')
+      @LockedHandler('inner')
+      async inner(): Promise<string[]> {
+        return fixture.lockedKeys();
+      }
+    }
+    const server = await fixture.server({ controllers: [Routes] });
+    expect((await server.get('/outer')).text).toBe('["outer"]');
+  });
+
+  test('allows a route that is a listener too only if another lock covers its events', async () => {
+    const sync = (lock: MethodDecorator) => {
+      @Controller()
+      class Sync {
+        @Get()
+        @OnEvent('changed')
+        @LockedHandler('admin')
+        @lock
+        async sync(): Promise<void> {}
+      }
+      return { controllers: [Sync] };
+    };
+    await expect(fixture.module(sync(() => {}))).rejects.toThrow('@OnEvent calls it without interceptors');
+    await expect(fixture.module(sync(Locked('sync') as MethodDecorator))).resolves.toBeDefined();
+  });
+
+  describe('in a service, or a package that the module does not know', () => {
+    async function start(warnings: RedisLockModuleOptions['warnings'] = 'warn') {
       class Base {
         @LockedHandler('job')
         async handle() {
@@ -119,7 +169,7 @@ describeWithRedis('@LockedHandler where Nest runs no interceptors', () => {
         }
 
         @IdempotentHandler('job')
-        async pay() {
+        pay() {
           return 'paid';
         }
       }
@@ -129,7 +179,7 @@ describeWithRedis('@LockedHandler where Nest runs no interceptors', () => {
           return super.handle();
         }
       }
-      const app = await fixture.module({ providers: [Base, Child], lock: { warnings: 'throw' } });
+      const app = await fixture.module({ providers: [Base, Child], lock: { warnings } });
       const intercepted = async (instance: Base, name: keyof Base) =>
         app
           .get(ExternalContextCreator)
@@ -137,32 +187,30 @@ describeWithRedis('@LockedHandler where Nest runs no interceptors', () => {
       return { base: app.get(Base), child: app.get(Child), intercepted };
     }
 
-    test('is logged at the first call, which still runs', async () => {
-      const { base } = await start();
-      for (let call = 0; call < 2; call++) expect([await base.handle(), await base.pay()]).toEqual([false, 'paid']);
-      expect(fixture.logs.of('warn')).toEqual([
-        expect.stringMatching(/^\[HANDLER_NOT_INTERCEPTED\] @LockedHandler on Base.handle did nothing.* @Locked on/),
-        expect.stringMatching(
-          /^\[HANDLER_NOT_INTERCEPTED\] @IdempotentHandler on Base.pay did nothing.* @Idempotent on/,
-        ),
-      ]);
+    test('is refused before the method runs, also inside another handler', async () => {
+      const { base, intercepted } = await start();
+      const refusal = /^\[HANDLER_NOT_INTERCEPTED\] @LockedHandler on Base.handle does nothing.* @Locked on.*: 'off'/;
+      for (let call = 0; call < 2; call++) await expect(base.handle()).rejects.toThrow(refusal);
+      await expect(intercepted(base, 'outer')).rejects.toThrow(refusal);
+      expect(() => base.pay()).toThrow(/@IdempotentHandler on Base.pay does nothing.* @Idempotent on/);
     });
 
-    test('is not logged once the interceptor has run', async () => {
+    test('runs without its lock if the code is off', async () => {
+      const { base } = await start({ HANDLER_NOT_INTERCEPTED: 'off' });
+      expect([await base.handle(), base.pay(), fixture.logs.of('warn')]).toEqual([false, 'paid', []]);
+    });
+
+    test('is let through once the interceptor has run', async () => {
       const { base, intercepted } = await start();
       expect(await intercepted(base, 'handle')).toBe(true);
       await expect(intercepted(base, 'pay')).rejects.toThrow('it needs HTTP');
-      await Promise.all([base.handle(), base.pay()]);
+      expect([await base.handle(), base.pay()]).toEqual([false, 'paid']);
       expect(fixture.logs.of('warn')).toEqual([]);
     });
 
-    test('is not logged for a call through super, or from another handler', async () => {
-      const { base, child, intercepted } = await start();
-      expect([await child.handle(), await intercepted(base, 'outer'), fixture.logs.of('warn')]).toEqual([
-        true,
-        true,
-        [],
-      ]);
+    test('is let through for a call through super', async () => {
+      const { child } = await start();
+      expect([await child.handle(), fixture.logs.of('warn')]).toEqual([true, []]);
     });
 
     test('leaves a mocked service alone', async () => {

@@ -152,6 +152,8 @@ describe('@Idempotent when the class is defined', () => {
   test.each([
     ['an unknown parameter', 'pay:<order>', undefined, /@Idempotent on Bad\.pay.*no parameter "order"/],
     ['keep', 'pay:<id>', { keep: '1 century' }, /@Idempotent on Bad\.pay.*"keep"/],
+    ['keep in seconds', 'pay:<id>', { keep: 3_600 }, /@Idempotent on Bad\.pay.*Write '3600s' or '3600ms'/],
+    ['a short keep without its unit', 'pay:<id>', { keep: '500' }, /Write '500s' or '500ms'/],
     ['maxBytes', 'pay:<id>', { maxBytes: -1 }, /@Idempotent on Bad\.pay.*"maxBytes"/],
     ['permits', 'pay:<id>', { permits: 3 }, /@Idempotent on Bad\.pay.*"permits"/],
     ['onBusy', 'pay:<id>', { onBusy: 'skip' }, /@Idempotent on Bad\.pay.*unknown option "onBusy"/],

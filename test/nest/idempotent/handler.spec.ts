@@ -219,6 +219,7 @@ describe('@IdempotentHandler when the class is defined', () => {
     ['an empty scope', '', {}, /the scope must identify who the responses belong to/],
     ['an unknown request part', 'pay:<session.id>', {}, /<session\.id>.*user, params, query, body, headers/],
     ['required', 'pay', { required: 'no' }, /"required" must be true or false/],
+    ['keep in seconds', 'pay', { keep: 86_400 }, /Write '86400s'/],
     ['keep', 'pay', { keep: 0 }, /"keep"/],
     ['an unknown option', 'pay', { header: 'X-Key' }, /unknown option "header"/],
     ['permits', 'pay', { permits: 2 }, /"permits"/],

@@ -51,13 +51,6 @@ class Orders {
   }
 }
 
-class Reports {
-  @Idempotent('report:<region?>')
-  async write(region: string = 'eu'): Promise<string> {
-    return region;
-  }
-}
-
 @Controller()
 class Payments {
   @Post()
@@ -180,11 +173,6 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect(await pay({ configure })).toEqual([500, false]);
     expect(warnings()).toEqual([expect.stringMatching(/^\[SCOPE_WITHOUT_USER].*"shop:pay:<user.id>"/)]);
     expect(await pay({ configure, lock: { warnings: { SCOPE_WITHOUT_USER: 'off' } } })).toEqual([201, true]);
-  });
-
-  test('warns about the parameter\'s default, if it has one, instead of suggesting "when"', async () => {
-    expect(await (await fixture.module({ providers: [Reports] })).get(Reports).write()).toBe('eu');
-    expect(warnings()).toEqual([expect.stringContaining('[DEFAULT_NOT_IN_KEY]')]);
   });
 
   test('reaches a stubbed service although the scope has no value', async () => {

@@ -1,8 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
-import { Locked } from 'nestjs-redis-lock';
-import { rejection } from '../../support/outcomes.js';
+import { currentLock, Locked } from 'nestjs-redis-lock';
 import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
@@ -38,15 +37,6 @@ const Masked: MethodDecorator = (_target, _name, descriptor: PropertyDescriptor)
   };
 };
 
-@Injectable()
-class Resolver {
-  @Locked('pay:<args.orderId>')
-  @Masked
-  async pay(args: { orderId: number }): Promise<number> {
-    return args.orderId;
-  }
-}
-
 describeWithRedis('Names above a home-made decorator', () => {
   const fixture = NestFixture.use();
 
@@ -56,11 +46,19 @@ describeWithRedis('Names above a home-made decorator', () => {
     expect(orders.toSorted((one, other) => one - other)).toEqual([7, 9]);
   });
 
-  test('log a warning at startup if they read its ...args, even if warnings throw', async () => {
-    const resolver = (await fixture.module({ providers: [Resolver], lock: { warnings: 'throw' } })).get(Resolver);
-    expect(fixture.logs.of('warn')).toEqual([expect.stringMatching(/^\[PARAMETER_HIDDEN\] .*"pay:<args.orderId>"/)]);
-    expect(await rejection(resolver.pay({ orderId: 7 }))).toMatchObject({
-      message: expect.stringContaining('<0.orderId>'),
-    });
+  test('are refused if they read its ...args, with a position that works', async () => {
+    const resolverWith = (key: string) => {
+      class Resolver {
+        @Locked(key)
+        @Masked
+        async pay(args: { orderId: number }): Promise<string> {
+          return `${args.orderId} under ${currentLock().key}`;
+        }
+      }
+      return Resolver;
+    };
+    expect(() => resolverWith('pay:<args.orderId?>')).toThrow('as <0.orderId?>');
+    const type = resolverWith('pay:<0.orderId?>');
+    expect(await (await fixture.module({ providers: [type] })).get(type).pay({ orderId: 7 })).toBe('7 under pay:7');
   });
 });

@@ -31,6 +31,9 @@ describeWithRedis('A parameter with a default in a key', () => {
     return async (...args) => stock.add(...args);
   }
 
+  const refusalOf = async (key: Key, parameters: string): Promise<string> =>
+    ((await rejection(start(key, parameters))) as Error).message;
+
   test('causes a missing-value error that names the default and does not suggest "?"', async () => {
     const add = await start('stock:<region>', "region = 'eu'");
     const { message } = (await rejection(add())) as Error;
@@ -40,9 +43,11 @@ describeWithRedis('A parameter with a default in a key', () => {
     expect(warnings()).toEqual([]);
   });
 
-  test('logs a warning at startup if the placeholder is optional, and leaves the keys as they are', async () => {
-    const add = await start('stock:<region?>', "region = 'eu'");
-    expect(warnings()).toEqual([expect.stringMatching(/^\[DEFAULT_NOT_IN_KEY\] @Locked on Stock.add: .*default 'eu'/)]);
+  test('is refused if the placeholder is optional, with a way out that keeps the keys', async () => {
+    expect(await refusalOf('stock:<region?>', "region = 'eu'")).toMatch(
+      /^@Locked on Stock.add: .*apply the default in the method's body.*default 'eu'/,
+    );
+    const add = await start('stock:<region?>', 'region');
     expect([await add(), await add('eu')]).toEqual(['stock:', 'stock:eu']);
   });
 
@@ -55,21 +60,20 @@ describeWithRedis('A parameter with a default in a key', () => {
     ['stock:<0.1?>', '[, isNew = false] = []', [], [[0, false]], [[0, true]]],
     ['`${}\\<<:<region?>/<ids.0>', "region = 'eu', ...ids", [undefined, 7], ['eu', 7], ['u/s', 8]],
     [['from:<from>', 'to:<to?>', lockKey`all`], "from, to = 'eu'", ['us'], ['us', 'eu'], ['eu', 'us']],
-  ])('%j on (%s) can be replaced by the key function in the warning', async (key, parameters, omitted, ...passed) => {
-    const template = await start(key, parameters);
-    expect(warnings()).toHaveLength(1);
-    const pasted = await start(evaluate(offeredIn(warnings()[0]).replace(': any[]', '')) as Key, parameters);
+  ])('%j on (%s) can be replaced by the key function in the error', async (key, parameters, omitted, ...passed) => {
+    const template = await start(key, parameters.replace(/ = (\{.*?\}|\[\]|[^,\] ]+)/g, ''));
+    const refusal = await refusalOf(key, parameters);
+    const pasted = await start(evaluate(offeredIn(refusal).replace(': any[]', '')) as Key, parameters);
     for (const args of passed) expect(await pasted(...args)).toBe(await template(...args));
     expect(await pasted(...omitted)).toBe(await template(...passed[0]));
-    expect(warnings()).toHaveLength(1);
   });
 
-  test('causes a warning whose suggested key function type-checks', async () => {
-    await start(['stock:<dto.sku>:<region?:lower>', 'all'], "dto, region = 'eu'");
+  test('causes an error whose suggested key function type-checks', async () => {
+    const refusal = await refusalOf(['stock:<dto.sku>:<region?:lower>', 'all'], "dto, region = 'eu'");
     const code = `
       import { Locked, lockKey } from 'nestjs-redis-lock';
       export class Stock<T> {
-        @Locked(${offeredIn(warnings()[0])})
+        @Locked(${offeredIn(refusal)})
         async add(dto: { sku?: string } | undefined, region: 'eu' | 'us' = 'eu', item?: T): Promise<void> {}
       }`;
     const marks = { prelude: undefined, file: undefined, notRun: undefined };
@@ -81,10 +85,10 @@ describeWithRedis('A parameter with a default in a key', () => {
     ['<dto.region?>', 'dto = DEFAULTS', 'DEFAULTS'],
     ['<0.region?>', "{ region = 'eu' } = { region: 'us' }", "{ region = 'eu' } = { region: 'us' }"],
     ['<tenant?>:<region?>', "tenant, region = 'eu'", "'eu'"],
-  ])('%s on (%s) logs the default, but no code, which would be wrong', async (key, parameters, named) => {
-    await start(`stock:${key}`, parameters);
-    expect(warnings()).toEqual([expect.stringContaining(`can't see the default ${named}.`)]);
-    expect(warnings()[0]).toMatch(/a key function that has the same default\.$/);
+  ])('%s on (%s) names the default, but no code, which would be wrong', async (key, parameters, named) => {
+    const refusal = await refusalOf(`stock:${key}`, parameters);
+    expect(refusal).toContain(`can't see the default ${named}.`);
+    expect(refusal).toMatch(/a key function that has the same default\.$/);
   });
 
   test.each([
@@ -97,8 +101,8 @@ describeWithRedis('A parameter with a default in a key', () => {
     ['<dto.region?>', 'dto = null'],
     ['<dto.region?>', 'dto = { count: 1 }'],
     ['<0.region?>', '{ region, count = 1 } = {}'],
-  ])('%s on (%s) logs nothing', async (key, parameters) => {
-    await start(`stock:${key}`, parameters);
-    expect(warnings()).toEqual([]);
+  ])('%s on (%s) is accepted', async (key, parameters) => {
+    const add = await start(`stock:${key}`, parameters);
+    expect(await add()).toBe('stock:');
   });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { Controller, Get, Injectable, Param } from '@nestjs/common';
+import { Controller, Get, Injectable, Param, type Type } from '@nestjs/common';
 import {
   CronLocked,
   currentLock,
@@ -123,6 +123,30 @@ describeWithRedis('@LockDefaults', () => {
     });
     expect(error).toBeInstanceOf(LockArgumentError);
     expect((error as Error).message).toMatch(message);
+  });
+
+  test("fails the startup on only one side of a class decorator's proxy, and works on both", async () => {
+    const defaults = LockDefaults({ namespace: 'shop' });
+    const proxied: ClassDecorator = (type) => new Proxy(type, {});
+    const ordersWith = (...decorators: ClassDecorator[]): Type => {
+      class Traced {
+        @Get()
+        @LockedHandler('order')
+        get(): string {
+          return currentLock().key;
+        }
+      }
+      return Reflect.decorate([Controller(), ...decorators], Traced) as Type;
+    };
+    const below = ordersWith(proxied, defaults);
+    @Controller()
+    class Child extends below {}
+    for (const type of [below, Child, ordersWith(defaults, proxied)])
+      await expect(fixture.module({ controllers: [type] })).rejects.toThrow(
+        /^@LockDefaults on Traced.*both above and below/,
+      );
+    const server = await fixture.server({ controllers: [ordersWith(defaults, proxied, defaults)] });
+    expect((await server.get('/')).text).toBe('shop:order');
   });
 
   test('rejects a call whose key becomes too long with the namespace', async () => {

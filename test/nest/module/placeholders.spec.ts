@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { Body, Controller, Headers, Param, Post, type Type } from '@nestjs/common';
-import { FencedHandler, Idempotent, IdempotentHandler, Locked, LockedHandler } from 'nestjs-redis-lock';
+import { currentLock, FencedHandler, Idempotent, IdempotentHandler, Locked, LockedHandler } from 'nestjs-redis-lock';
+import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
@@ -38,24 +39,36 @@ describeWithRedis("A placeholder in another library's syntax", () => {
     ['LockedHandler', 'order:{tenant}:${dto.sku}', 'order:<headers.x-tenant>:<body.sku>'],
     ['IdempotentHandler', 'pay:{req.user.id}', 'pay:<user.id>'],
     ['FencedHandler', 'orders/:id', 'orders/<params.id>'],
-  ])('in @%s(%p) causes one warning that suggests %p', async (decorator, template, ours) => {
+  ])('in @%s(%p) fails the startup, and suggests %p', async (decorator, template, ours) => {
     const parent = orders(decorator, template);
     @Controller('shops/:shopId')
     class Child extends parent {}
-    await fixture.module({ controllers: [parent, Child] });
-    expect(fixture.logs.of('warn')).toEqual([expect.stringContaining(`Write '${ours}'.`)]);
-    expect(fixture.logs.of('warn')[0]).toContain(`[PLACEHOLDER_SYNTAX] @${decorator} on Orders.pay: "${template}"`);
+    const { message } = (await rejection(fixture.module({ controllers: [Child] }))) as Error;
+    expect(message).toContain(`Write '${ours}'.`);
+    expect(message).toContain(`@${decorator} on Orders.pay: "${template}"`);
   });
 
-  test('causes a warning for a property of a destructured parameter too', async () => {
+  test('is found for a property of a destructured parameter too', async () => {
     class Stock {
       @Locked('stock:{sku}')
       async take({ sku }: { sku: string }): Promise<string> {
         return sku;
       }
     }
-    await fixture.module({ providers: [Stock] });
-    expect(fixture.logs.of('warn')).toEqual([expect.stringContaining("Write 'stock:<0.sku>'.")]);
+    await expect(fixture.module({ providers: [Stock] })).rejects.toThrow("Write 'stock:<0.sku>'.");
+  });
+
+  test('can be kept as a hash tag with the key function that the error offers', async () => {
+    class Imports {
+      @Locked(() => '{id}:import')
+      async run(id: number): Promise<string> {
+        return `${id} under ${currentLock().key}`;
+      }
+    }
+    const refused = fixture.module({ controllers: [orders('Locked', '{id}:import')] });
+    await expect(refused).rejects.toThrow("write () => '{id}:import'.");
+    const imports = (await fixture.module({ providers: [Imports] })).get(Imports);
+    expect([await imports.run(7), fixture.logs.of('warn')]).toEqual(['7 under {id}:import', []]);
   });
 
   test.each<[Row[0], string]>([

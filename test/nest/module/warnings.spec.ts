@@ -19,14 +19,6 @@ import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
 @Injectable()
-class Renamed {
-  @Locked('user:<user2>')
-  async merge(user2: number, user22: number): Promise<number> {
-    return user2 + user22;
-  }
-}
-
-@Injectable()
 class NotIntercepted {
   @OnEvent('paid')
   @LockedHandler('order')
@@ -127,7 +119,6 @@ describeWithRedis('Warnings in a Nest application', () => {
   }
 
   test.each<[string, Type]>([
-    ['PARAMETER_RENAMED', Renamed],
     ['TASK_NOT_SCHEDULED', Unscheduled],
     ['DUPLICATE_TASK', SameName],
     ['DURATION_TOO_SHORT', ShortTask],

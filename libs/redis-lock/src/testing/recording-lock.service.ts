@@ -100,8 +100,9 @@ export class RecordingLockService extends LockService {
     work: LockedWork<T>,
     options: RunOptions,
     optional: boolean,
+    locksObservable: boolean,
   ): Promise<StartedRun<T>> {
-    return super.startCoalesced(method, this.record('acquire', key, options), work, options, optional);
+    return super.startCoalesced(method, this.record('acquire', key, options), work, options, optional, locksObservable);
   }
 
   override async tryAcquire(key: LockKeys, options?: LockOptions): Promise<LockHandle | null> {

@@ -5,6 +5,7 @@ import { checkInstanceName } from '../service/lock-service-token.js';
 import { parseRequestTemplate } from '../handlers/request-key.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { addWrittenTemplates } from '../locked/template-registry.js';
+import { assertNotSeconds } from '../../shared/duration-unit-warning.js';
 import { throwInvalidOption } from '../../shared/invalid-option.js';
 
 /** Options of {@link FencedHandler}. */
@@ -46,7 +47,8 @@ export function FencedHandler(key: string, options: FencedHandlerOptions = {}): 
     if (instance !== undefined) checkInstanceName(instance, where);
     const template = parseRequestTemplate(key, where);
     resolveFenceOptions(fence, where);
+    assertNotSeconds('keep', fence.keep, where);
     addWrittenTemplates(method, key, instance);
-    addInterceptor(method, fencedHandlerInterceptor(template, required, fence, instance), instance);
+    addInterceptor(method, fencedHandlerInterceptor(method, template, required, fence, instance), instance);
   };
 }

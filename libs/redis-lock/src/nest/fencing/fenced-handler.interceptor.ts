@@ -6,15 +6,20 @@ import type { KeyTemplate } from '../../client/key/key-template.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { InjectLockService } from '../service/lock-service-token.js';
 import type { LockService } from '../service/lock.service.js';
+import type { DecoratedMethod } from '../locked/decorated-method.js';
+import { spellingCheck } from '../handlers/number-spelling.js';
 import { fillFromRequest, type KeyedRequest } from '../handlers/request-key.js';
 
 /** The interceptor of one `@FencedHandler`. */
 export function fencedHandlerInterceptor(
+  method: DecoratedMethod,
   template: KeyTemplate,
   required: boolean,
   options: FenceOptions,
   instance: string | undefined,
 ): Type<NestInterceptor> {
+  const checkSpelling = spellingCheck(method, [template]);
+
   @Injectable()
   class FencedHandlerInterceptor implements NestInterceptor {
     constructor(@InjectLockService(instance) private readonly locks: LockService) {}
@@ -26,6 +31,7 @@ export function fencedHandlerInterceptor(
       const request = context.switchToHttp().getRequest<KeyedRequest>();
       const header = (request['headers'] as Record<string, string | undefined>)[FENCING_TOKEN_HEADER];
       if (header === undefined && !required) return next.handle();
+      checkSpelling(request);
       const key = fillFromRequest(template, request);
       const token = parseToken(header, key.text);
       return defer(() => from(this.locks.fence(key, token, options))).pipe(switchMap(() => next.handle()));

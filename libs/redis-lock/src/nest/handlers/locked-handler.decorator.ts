@@ -16,8 +16,9 @@ export type LockedHandlerOptions = Omit<LockedOptions, 'onBusy' | 'returns' | 'w
  * - WebSocket gateway: `data`, `client`
  * - GraphQL: `args`, `parent`, `context`, `user` (which is `context.req.user`)
  *
- * Raw values aren't canonical: `/9` and `/09` are the same voucher, but two different keys. Write `<params.id:int>`, or
- * prefer `@Locked`, which sees the values after the pipes.
+ * Raw values aren't canonical: `/9` and `/09` are the same voucher. If the handler takes the value as a number, `/09`
+ * gets a 400. Otherwise write `<params.id:int>` or `<params.id:uuid>`, or prefer `@Locked`, which sees the values after
+ * the pipes.
  *
  * `request.user` and the session are loaded before the lock, so a request that has waited sees old data. Take only the
  * ID from `request.user`, and read the row under the lock. Reload and save a session there too.
@@ -26,9 +27,9 @@ export type LockedHandlerOptions = Omit<LockedOptions, 'onBusy' | 'returns' | 'w
  * with a subscription, it's held until that has ended. A client that disconnects while its request waits leaves the
  * queue, except in GraphQL and microservices, which don't report it.
  *
- * This is an interceptor, so it does nothing where Nest doesn't run interceptors: cron jobs, events, queues, and
+ * This is an interceptor, so it's refused where Nest doesn't run interceptors: services, cron jobs, events, queues, and
  * GraphQL fields (`@ResolveField`, unless `fieldResolverEnhancers` enables them). Use `@Locked` there. A direct call of
- * the method, as in a unit test, isn't locked either.
+ * a route's method, from a unit test or from another route, runs without the lock.
  *
  * >```ts
  * >@Post(':voucherId')

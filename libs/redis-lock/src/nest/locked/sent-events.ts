@@ -2,7 +2,7 @@ import { types } from 'node:util';
 import { defaultIfEmpty, Observable, type Connectable } from 'rxjs';
 
 /** Whether a result is that of a microservice client's `emit()`, which sends its event without a subscriber. */
-export function isSentEvent(result: unknown): result is Connectable<unknown> {
+function isSentEvent(result: unknown): result is Connectable<unknown> {
   return !types.isProxy(result) && result instanceof Observable && 'connect' in result;
 }
 

@@ -1,14 +1,14 @@
 import { inspect } from 'node:util';
 import type { Type } from '@nestjs/common';
 import { toTemplateSyntax, type ResolvePath } from '../../client/key/foreign-placeholders.js';
-import type { Warnings } from '../../shared/warnings.js';
+import { LockArgumentError } from '../../shared/lock.errors.js';
 import { HANDLER_ROOTS } from '../handlers/request-key.js';
+import { routeArgumentsOf } from '../http/route-arguments.js';
 import type { DecoratedMethod } from '../locked/decorated-method.js';
 import { prototypesFrom } from '../locked/method-lock-registry.js';
 import { parametersOf } from '../locked/parse-parameters.js';
 import { writtenTemplatesOf } from '../locked/template-registry.js';
-import { PATH_METADATA, ROUTE_ARGS_METADATA } from '@nestjs/common/constants.js';
-import { RouteParamtypes } from '@nestjs/common/enums/route-paramtypes.enum.js';
+import { PATH_METADATA } from '@nestjs/common/constants.js';
 
 /** For each decorator, creates the function that maps a foreign placeholder to one of ours. */
 const RESOLVERS: Readonly<Record<string, (method: DecoratedMethod, type: Type) => ResolvePath>> = {
@@ -19,19 +19,11 @@ const RESOLVERS: Readonly<Record<string, (method: DecoratedMethod, type: Type) =
   '@FencedHandler': requestResolver,
 };
 
-/** The part of a request that each of Nest's parameter decorators reads. */
-const ROOTS: Readonly<Record<string, string>> = {
-  [RouteParamtypes.PARAM]: 'params',
-  [RouteParamtypes.QUERY]: 'query',
-  [RouteParamtypes.BODY]: 'body',
-  [RouteParamtypes.HEADERS]: 'headers',
-};
-
 /**
- * Warns about each template of one module instance that has a placeholder in another library's syntax.
- * @throws LockWarningError
+ * Refuses a template of one module instance that has a placeholder in another library's syntax.
+ * @throws LockArgumentError
  */
-export function warnOfForeignPlaceholders(warnings: Warnings, classes: Iterable<Type>, name: string | undefined): void {
+export function assertOwnPlaceholders(classes: Iterable<Type>, name: string | undefined): void {
   for (const type of classes) {
     for (const { method, template, instance } of [...prototypesFrom(type.prototype as object)].flatMap(
       writtenTemplatesOf,
@@ -40,12 +32,18 @@ export function warnOfForeignPlaceholders(warnings: Warnings, classes: Iterable<
       if (!resolverOf || instance !== name) continue;
       const corrected = toTemplateSyntax(template, (path) => resolverOf(method, type)(path));
       if (corrected === template) continue;
+      // Only a method's key can be a function.
+      const literal = resolverOf === argumentResolver ? asKeyFunction(template) : 'give it another name';
       const message =
         `${method.where}: "${template}" has a placeholder in another syntax, which is plain text here, so calls ` +
-        `with different values share one key. Write ${inspect(corrected)}. If it's meant literally, give it another name.`;
-      warnings.warn('PLACEHOLDER_SYNTAX', message, { once: message });
+        `with different values share one key. Write ${inspect(corrected)}. If it's meant literally, ${literal}.`;
+      throw new LockArgumentError(message, template);
     }
   }
+}
+
+function asKeyFunction(template: string): string {
+  return template.includes('<') ? 'build the key with lockKey in a key function' : `write () => ${inspect(template)}`;
 }
 
 function argumentResolver({ original }: DecoratedMethod): ResolvePath {
@@ -71,17 +69,10 @@ function requestResolver({ original, target, name }: DecoratedMethod, type: Type
     .matchAll(/:(\w+)/gu))
     known.set(parameter, `params.${parameter}`);
   const parameters = parametersOf(original) ?? [];
-  const decorated = (Reflect.getMetadata(ROUTE_ARGS_METADATA, target.constructor, name as string) ?? {}) as Record<
-    string,
-    { readonly index: number; readonly data?: unknown }
-  >;
   // Microservices and gateways mark their payload with the same parameter type as `@Body()`.
   const isHttp = routes[1] !== undefined;
-  for (const [id, { index, data }] of Object.entries(decorated)) {
-    const part = ROOTS[id.split(':')[0] ?? ''];
-    if (part === undefined) continue;
+  for (const { index, part, field } of routeArgumentsOf({ target, name })) {
     const root = isHttp ? part : 'data';
-    const field = typeof data === 'string' ? data : undefined;
     const source = field === undefined ? root : `${root}.${part === 'headers' ? field.toLowerCase() : field}`;
     for (const alias of [field, parameters[index]?.name, String(index)]) known.set(alias, source);
   }

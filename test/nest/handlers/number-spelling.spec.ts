@@ -1,0 +1,116 @@
+import { expect, test } from '@jest/globals';
+import { Body, Controller, Param, ParseFloatPipe, ParseIntPipe, Post, Query } from '@nestjs/common';
+import { currentLock, FencedHandler, IdempotentHandler, LockedHandler } from 'nestjs-redis-lock';
+import { describeWithRedis } from '../../support/redis.js';
+import { NestFixture } from '../support/nest-fixture.js';
+
+/** Like a validator, it makes TypeScript emit the property's type. */
+const Checked: PropertyDecorator = () => {};
+
+class Line {
+  @Checked id!: number;
+}
+
+class Order {
+  @Checked line!: Line;
+}
+
+/** Responds with the key, whatever the handler's values are. */
+const key: (...values: unknown[]) => string = () => currentLock().key;
+
+@Controller()
+class Vouchers {
+  @Post('typed/:id')
+  @LockedHandler('v:<params.id>')
+  typed(@Param('id') id: number): string {
+    return key(id);
+  }
+
+  @Post('piped/:id')
+  @LockedHandler(['v:<params.id>'])
+  piped(@Param('id', new ParseIntPipe()) id: unknown): string {
+    return key(id);
+  }
+
+  @Post('query')
+  @LockedHandler('v:<query.id>')
+  query(@Query('id', ParseIntPipe) id: number): string {
+    return key(id);
+  }
+
+  @Post('dto')
+  @LockedHandler('v:<body.line.id>')
+  dto(@Body() order: Order): string {
+    return key(order);
+  }
+
+  @Post('fenced/:id')
+  @FencedHandler('v:<params.id>')
+  fenced(@Param('id', ParseIntPipe) id: number): number {
+    return id;
+  }
+
+  @Post('text/:id')
+  @LockedHandler('v:<params.id>')
+  text(@Param('id') id: string, @Query('id') other: number): string {
+    return key(id, other);
+  }
+
+  @Post('hash/:id')
+  @LockedHandler('v:<params.id>')
+  hash(@Param('id', { transform: (text: string) => parseInt(text, 36) }) id: number): string {
+    return key(id);
+  }
+
+  @Post('float/:id')
+  @LockedHandler('v:<params.id>')
+  float(@Param('id', ParseFloatPipe) id: number): string {
+    return key(id);
+  }
+
+  @Post('padded/:id')
+  @LockedHandler('v:<params.id:lower>')
+  padded(@Param('id', ParseIntPipe) id: number): string {
+    return key(id);
+  }
+
+  @Post('idempotent/:id')
+  @IdempotentHandler('v:<params.id>')
+  idempotent(@Param('id', ParseIntPipe) id: number): string {
+    return key(id);
+  }
+}
+
+describeWithRedis('A value of a request that its handler takes as a number', () => {
+  const fixture = NestFixture.use();
+  const headers = { 'x-fencing-token': '1', 'idempotency-key': 'a' };
+
+  async function start(): Promise<(path: string, id?: unknown) => Promise<unknown>> {
+    const server = await fixture.server({ controllers: [Vouchers] });
+    return async (path, id) => {
+      const { status, text } = await server.post(path, { line: { id } }, headers);
+      return status === 201 ? text : status;
+    };
+  }
+
+  test('gets a 400 if it is an integer in another spelling', async () => {
+    const post = await start();
+    for (const id of ['09', '%2B9', '9.0', '0x9', '9e0', '%209', '-0']) expect(await post(`/typed/${id}`)).toBe(400);
+    const others = [post('/piped/09'), post('/query?id=09'), post('/dto', '09'), post('/fenced/09')];
+    expect(await Promise.all(others)).toEqual([400, 400, 400, 400]);
+  });
+
+  test('keeps its key if it is canonical, a fraction, too large to be exact or no number', async () => {
+    const post = await start();
+    for (const id of ['9', '-9', '0', '1.50', '9007199254740993', 'new'])
+      expect(await post(`/typed/${id}`)).toBe(`v:${id}`);
+    const others = [await post('/piped/9'), await post('/query?id=9'), await post('/dto', '9'), await post('/dto', 9)];
+    expect([others, await post('/fenced/9')]).toEqual([['v:9', 'v:9', 'v:9', 'v:9'], '9']);
+  });
+
+  test('keeps its spelling as a string, behind another pipe, with a format, and in a scope', async () => {
+    const post = await start();
+    for (const route of ['text', 'hash', 'float', 'padded']) expect(await post(`/${route}/09`)).toBe('v:09');
+    expect(await post('/idempotent/09')).toBe('v:09:a');
+  });
+});
