@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { Deadlines } from './deadlines.js';
+import { Deadlines, type Deadline } from './deadlines.js';
+import { time } from './time.js';
 import { setTimeoutAfterIo } from './timeout.js';
 
 const rejectIn = (ms: number, reject: (error: Error) => void): unknown =>
@@ -66,6 +67,46 @@ describe('Deadlines', () => {
       .catch((error: Error) => error.message);
     await jest.advanceTimersByTimeAsync(60);
     expect(await limited).toBe('a reason');
+  });
+
+  describe('that are overdue after a stall', () => {
+    /** Schedules a deadline for each name, and lets their timer fire 200 ms late. */
+    function stalled(names: string[], prepare?: (all: Deadline[]) => void) {
+      const deadlines = new Deadlines();
+      const { calls, call } = record();
+      const immediates: (() => void)[] = [];
+      const setImmediate = (callback: () => void): number => immediates.push(callback);
+      jest.spyOn(time as { setImmediate: object }, 'setImmediate', 'get').mockReturnValue(setImmediate);
+      const all = names.map((name) => deadlines.schedule(50, call(name), time.now() - 200));
+      prepare?.(all);
+      jest.advanceTimersByTime(50);
+      const endRound = (): void => immediates.splice(0).forEach((callback) => callback());
+      return { all, calls, endRound };
+    }
+    afterEach(() => void jest.restoreAllMocks());
+
+    test('wait while each round of I/O answers the oldest, and then fire together', () => {
+      const { all, calls, endRound } = stalled(['a', 'b', 'c', 'd']);
+      for (const answered of all.slice(0, 2)) {
+        answered.cancel();
+        endRound();
+      }
+      expect(calls).toEqual([]);
+      endRound();
+      expect(calls).toEqual(['c', 'd']);
+    });
+
+    test('fire at once for a caller that queues', () => {
+      const { calls } = stalled(['queued', 'unanswered'], ([first]) => first?.keepAlive());
+      expect(calls).toEqual(['queued']);
+    });
+
+    test('go on waiting if the reply to the oldest makes it queue', () => {
+      const { all, calls, endRound } = stalled(['busy', 'unanswered']);
+      all[0]?.keepAlive();
+      endRound();
+      expect(calls).toEqual(['busy']);
+    });
   });
 
   test('neither fire nor leave a timer after clear()', () => {
