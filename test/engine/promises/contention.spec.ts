@@ -265,11 +265,11 @@ describe('While Redis does not reply,', () => {
     expect(fixture.now).toBeLessThan(3_100);
   });
 
-  test('maxWaiters still rejects excess semaphore callers', async () => {
+  test('maxWaiters still rejects excess semaphore callers, once a command has timed out', async () => {
     const { client } = await cutOffClient();
     const options = { permits: 5, maxWaiters: 2 };
     const waiting = [1, 2].map(async () => codeOf(client.acquire('pool', options)));
-    await fixture.sleep(600);
+    await fixture.sleep(1_010);
     expect(await timed(async () => codeOf(client.acquire('pool', options)))).toEqual({
       result: 'LOCK_UNAVAILABLE',
       ms: 0,

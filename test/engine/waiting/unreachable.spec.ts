@@ -20,6 +20,18 @@ describeWithRedis('Acquiring: Redis is unreachable', () => {
     expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', httpStatus: 503, key: 'order' });
   });
 
+  test.each([
+    ['a lock', {}],
+    ['a semaphore', { permits: 1 }],
+  ])('does not blame Redis for a reply about %s that a blocked event loop has not read', async (_, kind) => {
+    const client = fixture.client({ commandTimeout: '2s' });
+    await connected(client);
+    const first = client.acquire('order', { ...kind, wait: '30s' });
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_050);
+    expect(await client.tryAcquire('order', { ...kind, maxWaiters: 0 })).toBeNull();
+    expect(await (await first).release()).toBe('released');
+  });
+
   testWithRedisServer('rejects as unavailable while Redis is down, and acquires once it is back', async () => {
     await using server = await startRedis();
     const client = fixture.client({ connection: server.url });
@@ -68,6 +80,19 @@ describe('Acquiring: how long it takes to learn that Redis is unreachable', () =
 
     restore();
     await fixture.expectNothingLeft();
+  });
+
+  test('rejects a try behind an unanswered call as busy until that command has timed out', async () => {
+    const client = fixture.client({ commandTimeout: 1_000 });
+    await connected(client);
+    const restore = fixture.cutOff(client);
+    const first = client.run('order', () => 'ran');
+    await fixture.sleep(990);
+    expect(await client.tryAcquire('order')).toBeNull();
+    await fixture.sleep(20);
+    expect(await rejection(client.tryAcquire('order'))).toBeInstanceOf(LockUnavailableError);
+    restore();
+    expect(await first).toBe('ran');
   });
 
   test('rejects each queued caller as unavailable at its own deadline when Redis hangs', async () => {
