@@ -23,8 +23,8 @@ export interface Candidacy {
 const LEADER = 'nestjs-redis-lock:leader';
 
 /**
- * Makes a singleton provider a candidate in a leader election, from the application's bootstrap until its shutdown. The
- * node that wins calls the provider's `onElected`, and its optional `onRevoked` when the term ends. To resign, or to
+ * Makes a singleton provider a candidate in a leader election, from the end of the application's bootstrap hooks (or 10 s
+ * into them) until its shutdown. The node that wins calls the provider's `onElected`, and its optional `onRevoked` when the term ends. To resign, or to
  * compute the key at runtime, use `locks.elect`. Stop your work in `onElected`, as below: a term can end while that hook
  * is still starting it, and `onRevoked` then runs too early.
  *
