@@ -37,7 +37,10 @@ export async function refuseDuringWork({ options, nodes }, refusal, library = 'n
   try {
     await until('the servers have recovered from the last fault', async () => (await locks.health()).status === 'up');
     const calls = isRecording
-      ? [locks.idempotent('payment', work, { ttl, wait: PATIENCE_MS }), locks.guard('task', work, { ttl })()]
+      ? [
+          locks.idempotent('payment', work, { ttl, wait: PATIENCE_MS }),
+          locks.guard('task', work, { ttl, minHold: 0 })(),
+        ]
       : [];
     let isSettled = false;
     void Promise.allSettled(calls).then(() => (isSettled = true));

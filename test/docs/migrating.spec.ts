@@ -168,6 +168,7 @@ describeWithRedis("The migration guide's scheduled job", () => {
       for (const job of app.get(SchedulerRegistry).getCronJobs().values()) {
         job.setTime(new CronTime(schedule, 'UTC'));
         job.waitForCompletion = true;
+        job.lastExecution = new Date();
         await job.fireOnTick();
       }
     }

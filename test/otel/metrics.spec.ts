@@ -134,13 +134,17 @@ describeWithRedis('The metrics of locks', () => {
 
   test('record scheduled tasks', async () => {
     const [client, other] = [fixture.client({ telemetry: sdk.telemetry() }), fixture.client()];
-    const isDue = client.guard('report', async () => {});
+    const isDue = client.guard('report', async () => {}, { minHold: 0 });
     await isDue();
     const [begun, running] = [deferred(), deferred()];
-    const elsewhere = other.guard('report', async () => {
-      begun.resolve();
-      await running.promise;
-    })();
+    const elsewhere = other.guard(
+      'report',
+      async () => {
+        begun.resolve();
+        await running.promise;
+      },
+      { minHold: 0 },
+    )();
     await begun.promise;
     await isDue();
     running.resolve();
@@ -156,7 +160,7 @@ describeWithRedis('The metrics of locks', () => {
     async (name) => {
       const client = fixture.client({ telemetry: sdk.telemetry() });
       const operator = fixture.client({ telemetry: sdk.telemetry({ client: 'operator' }) });
-      const isDue = client.guard(name, async () => {});
+      const isDue = client.guard(name, async () => {}, { minHold: 0 });
       await isDue();
       // The node may not have subscribed yet.
       await waitFor(async () => (await operator.removeTask(name)) && (await sdk.value('task.removed')) === 1);
@@ -166,7 +170,7 @@ describeWithRedis('The metrics of locks', () => {
       expect(await sdk.value('task.removed')).toBe(0);
       await client.removeTask(name);
       expect(await sdk.value('task.removed')).toBe(1);
-      client.guard(name, async () => {});
+      client.guard(name, async () => {}, { minHold: 0 });
       expect(await sdk.value('task.removed')).toBe(0);
     },
   );

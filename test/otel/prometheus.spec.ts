@@ -35,7 +35,7 @@ describeWithRedis('The metrics endpoint of the example app', () => {
       fixture.closeLater(() => prometheus.stop());
       await fixture.lockElsewhere('taken');
       const stop = new AbortController();
-      const report = locks.guard('report', async () => {});
+      const report = locks.guard('report', async () => {}, { minHold: 0 });
       const work = async (): Promise<void> => {
         const callers = Array.from({ length: 5 }, async () => locks.run('order:7', async () => {}));
         await Promise.all([...callers, report(), rejection(locks.run('taken', async () => {}, { wait: 0 }))]);

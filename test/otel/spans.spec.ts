@@ -96,7 +96,7 @@ class Orders {
   @Locked('uploads', { permits: 3 })
   async upload(): Promise<void> {}
 
-  @CronLocked('report')
+  @CronLocked('report', { minHold: 0 })
   async report(): Promise<void> {}
 }
 

@@ -77,7 +77,10 @@ describe('A caller that waits for one lock while it holds another', () => {
       async (client) => client.semaphore('a', { permits: 2 }).run(async () => client.run('b', () => 1, BRIEFLY)),
     ],
     ['an idempotent call', async (client) => client.idempotent('a', async () => client.run('b', () => 1, BRIEFLY))],
-    ['a scheduled task', async (client) => client.guard('a', async () => client.run('b', () => 1, BRIEFLY))()],
+    [
+      'a scheduled task',
+      async (client) => client.guard('a', async () => client.run('b', () => 1, BRIEFLY), { minHold: 0 })(),
+    ],
   ])('gets a hint to keep one order if the locks cannot be taken together: %s', async (_, work) => {
     expect((await timeoutErrorOf(work)).details).toMatch(
       /while holding "(scheduler:)?a"\. Always take them in the same order: two/,

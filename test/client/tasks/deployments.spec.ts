@@ -88,7 +88,7 @@ describe('the cooldown of an earlier schedule', () => {
   test('still applies to a direct call, a task without a schedule and runTask', async () => {
     await runDaily();
     const { locks, guarded } = nodes.start({ cronTime: '30 * * * *' });
-    await guarded();
+    await expect(guarded()).rejects.toThrow('did not run');
     await nodes.client().guard('export', () => undefined, { minHold: '1m' })();
     expect(await locks.runTask('export')).toEqual({ ran: false, reason: 'busy' });
     expect(await nodes.store.inspect('scheduler:export')).toMatchObject({ remainingMs: 21.6 * HOUR });

@@ -320,7 +320,7 @@ describe('A call whose await a callback hides', () => {
     [false, async (call: Call) => call(), undefined],
   ])('follows the same rules if it is a task (reentrant: %s, case %#)', async (reentrant, through, result) => {
     const client = fixture.client();
-    const task = client.guard('report', async () => 'ran', { reentrant });
+    const task = client.guard('report', async () => 'ran', { reentrant, minHold: 0 });
     expect(await client.run('scheduler:report', async () => through(task))).toBe(result);
   });
 });

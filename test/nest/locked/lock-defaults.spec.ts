@@ -35,8 +35,12 @@ class Orders {
   async receipt(id: number): Promise<number> {
     return id;
   }
+}
 
-  @CronLocked('report')
+@Injectable()
+@LockDefaults({ namespace: 'shop' })
+class Reports {
+  @CronLocked('report', { minHold: 0 })
   async report(): Promise<string | undefined> {
     return currentLock().key;
   }
@@ -85,8 +89,8 @@ describeWithRedis('@LockDefaults', () => {
   });
 
   test('does not add its namespace to the name of a scheduled task', async () => {
-    const app = await fixture.module({ providers: [Orders] });
-    expect(await app.get(Orders).report()).toBe('scheduler:report');
+    const reports = (await fixture.module({ providers: [Reports] })).get(Reports);
+    expect(await reports.report()).toBe('scheduler:report');
   });
 
   test('is inherited by a subclass, which may override single options', async () => {

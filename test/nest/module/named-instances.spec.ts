@@ -45,7 +45,7 @@ class Orders {
     return id;
   }
 
-  @CronLocked('settle', INSTANCE)
+  @CronLocked('settle', { ...INSTANCE, minHold: 0 })
   async settle(): Promise<string | undefined> {
     return 'settled';
   }

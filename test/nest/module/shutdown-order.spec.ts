@@ -258,7 +258,7 @@ describeWithRedis('During the shutdown', () => {
     expect(() => locks.elect('other', { onElected: () => undefined })).toThrow(LockShutdownError);
     expect(await locks.guard('poll', () => 'ran', { every: '1s' })()).toBeUndefined();
     expect(skipped).toMatchObject([{ key: 'scheduler:poll', code: 'LOCK_SHUTDOWN' }]);
-    expect(await locks.guard('flush', () => 'ran')()).toBe('ran');
+    expect(await locks.guard('flush', () => 'ran', { minHold: 0 })()).toBe('ran');
     await handle.release();
     await closing;
   });

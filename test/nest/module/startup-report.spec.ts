@@ -26,9 +26,6 @@ class Orders {
     return id;
   }
 
-  @CronLocked('report', { minHold: '1m' })
-  async report(): Promise<void> {}
-
   @Locked('invoice', { instance: 'payments' })
   async invoice(): Promise<void> {}
 }
@@ -46,6 +43,9 @@ class OrdersController {
   get(): string {
     return 'got';
   }
+
+  @CronLocked('report', { minHold: '1m' })
+  async report(): Promise<void> {}
 }
 
 @Injectable()
@@ -72,7 +72,6 @@ describeWithRedis('The startup report', () => {
     const inherited = [
       `buy: @Locked "shop:order:<id>" { ttl: '10s', wait: '2s' }`,
       `receipt: @Locked "shop:a:<0>" and "shop:b" { ttl: '10s' }, @Idempotent "shop:(function)" { ttl: '10s', keep: '3d' }`,
-      `report: @CronLocked "scheduler:report" { minHold: '1m' }`,
       `invoice: @Locked "shop:invoice" { ttl: '10s', instance: 'payments' }`,
     ];
     expect(fixture.logs.of('debug').toSorted()).toEqual(
@@ -80,6 +79,7 @@ describeWithRedis('The startup report', () => {
         ...inherited.map((line) => `Orders.${line}`),
         ...inherited.map((line) => `SpecialOrders.${line}`),
         `SpecialOrders.special: @Locked "shop:special" { ttl: '10s', onBusy: 'skip' }`,
+        `OrdersController.report: @CronLocked "scheduler:report" { minHold: '1m' }`,
         'OrdersController.get: @LockedHandler "order:<params.id:int>"',
       ].toSorted(),
     );

@@ -25,7 +25,7 @@ class Orders {
   @Locked('uploads', { permits: 2 })
   async upload(): Promise<void> {}
 
-  @CronLocked('report')
+  @CronLocked('report', { minHold: 0 })
   async report(fails = false): Promise<void> {
     if (fails) throw new Error('no paper');
   }

@@ -10,7 +10,7 @@ import {
   type Type,
 } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
-import { Cron, Interval, ScheduleModule } from '@nestjs/schedule';
+import { Cron, Interval, ScheduleModule, Timeout } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { CronLocked, Idempotent, Leader, Locked, LockedHandler, LockService } from 'nestjs-redis-lock';
 import { BehaviorSubject, firstValueFrom, lastValueFrom, Observable, take } from 'rxjs';
@@ -36,19 +36,9 @@ class SameResult {
 
 @Injectable()
 class Unscheduled {
+  @Timeout(60_000)
   @CronLocked('report')
   async report(): Promise<void> {}
-}
-
-@Injectable()
-class SameName {
-  @Interval(60_000)
-  @CronLocked('report')
-  async daily(): Promise<void> {}
-
-  @Interval(60_000)
-  @CronLocked('report')
-  async weekly(): Promise<void> {}
 }
 
 @Injectable()
@@ -120,12 +110,11 @@ describeWithRedis('Warnings in a Nest application', () => {
 
   test.each<[string, Type]>([
     ['TASK_NOT_SCHEDULED', Unscheduled],
-    ['DUPLICATE_TASK', SameName],
     ['DURATION_TOO_SHORT', ShortTask],
     ['DURATION_TOO_SHORT', ShortLeader],
     ['MIN_HOLD_TOO_LONG', LongInterval],
   ])('%s is logged at startup, or fails the startup if set to throw: %p', async (warning, provider) => {
-    const scheduler = ScheduleModule.forRoot({ cronJobs: false, intervals: false });
+    const scheduler = ScheduleModule.forRoot({ cronJobs: false, intervals: false, timeouts: false });
     await fixture.module({ imports: [scheduler], providers: [provider] });
     expect(fixture.logs.of('warn')).toEqual([expect.stringContaining(`[${warning}] `)]);
     const imports = [scheduler, fixture.lockModule(lock), fixture.lockModule({ name: 'other' } as never)];
@@ -175,7 +164,11 @@ describeWithRedis('Warnings in a Nest application', () => {
         this.locks.events.on('warning', ({ code }) => late.push(code));
       }
     }
-    await fixture.module({ lock: { ttl: 900 }, providers: [Listener, Unscheduled] });
+    await fixture.module({
+      imports: [ScheduleModule.forRoot()],
+      lock: { ttl: 900 },
+      providers: [Listener, Unscheduled],
+    });
     expect(early.toSorted()).toEqual(['DURATION_TOO_SHORT', 'TASK_NOT_SCHEDULED']);
     expect(late).toEqual(early);
   });

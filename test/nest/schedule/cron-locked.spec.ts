@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { Injectable, Module, type INestApplicationContext } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { Cron, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
+import { Cron, ScheduleModule } from '@nestjs/schedule';
 import {
   CronLocked,
   currentLock,
@@ -52,7 +52,7 @@ class ByHand {
     return currentLock().key;
   }
 
-  @CronLocked('failing')
+  @CronLocked('failing', { minHold: 0 })
   async failing(): Promise<void> {
     throw new Error('the report broke');
   }
@@ -90,11 +90,7 @@ describeWithRedis('@CronLocked', () => {
     const missed = tasks.flatMap((task) => task.missed);
     expect(ran().filter((each) => missed.some(({ firstTick, tick }) => firstTick <= each && each <= tick))).toEqual([]);
     expect(fixture.logs.of('error')).toEqual([]);
-    const warnings = fixture.logs.of('warn');
-    expect(warnings.filter((line) => line.includes('ByHand.failing: the method has no @Cron'))).toHaveLength(3);
-    expect(warnings.filter((line) => !line.includes('ByHand.failing'))).toEqual(
-      missed.map(() => expect.stringContaining('[TASK_MISSED] EverySecond.run')),
-    );
+    expect(fixture.logs.of('warn')).toEqual(missed.map(() => expect.stringContaining('[TASK_MISSED] EverySecond.run')));
   });
 
   test('skips at once while another node runs the task, and keeps the lock for minHold', async () => {
@@ -103,7 +99,7 @@ describeWithRedis('@CronLocked', () => {
     const job = first.get(ByHand);
     const reporting = job.report();
     await job.entered.promise;
-    expect(await second.get(ByHand).report()).toBeUndefined();
+    await expect(second.get(ByHand).report()).rejects.toMatchObject({ code: 'LOCK_BUSY' });
     expect(skipped.filter(isReport)).toMatchObject([
       { key: 'scheduler:report', template: 'scheduler:report', code: 'LOCK_BUSY' },
     ]);
@@ -111,7 +107,7 @@ describeWithRedis('@CronLocked', () => {
     job.leave.resolve();
     expect(await reporting).toBe('scheduler:report');
     // The work has finished, and a node with a slow clock still skips.
-    expect(await second.get(ByHand).report()).toBeUndefined();
+    await expect(second.get(ByHand).report()).rejects.toMatchObject({ code: 'LOCK_BUSY' });
     expect(second.get(ByHand).runs).toBe(0);
     expect(await fixture.redis.pttl(fixture.redisKey('scheduler:report'))).toBeGreaterThan(30_000);
     expect(fixture.logs.of('error')).toEqual([]);
@@ -120,8 +116,7 @@ describeWithRedis('@CronLocked', () => {
   test('skips the tick and logs a warning that names the method if Redis is unreachable', async () => {
     const app = await node({ connection: `redis://127.0.0.1:${await freePort()}`, commandTimeout: 100 });
     const skipped = recordEvents(app.get(LockService), 'skipped');
-    await app.get(SchedulerRegistry).getCronJob('report').fireOnTick();
-    await waitFor(() => skipped.some(isReport));
+    await expect(app.get(ByHand).report()).rejects.toMatchObject({ code: 'LOCK_UNAVAILABLE' });
     expect(skipped.find(isReport)).toMatchObject({ key: 'scheduler:report', code: 'LOCK_UNAVAILABLE' });
     // A job that the scheduler fires is skipped too.
     await waitFor(() => skipped.some(({ key }) => key === 'scheduler:every-second'));
@@ -131,11 +126,11 @@ describeWithRedis('@CronLocked', () => {
     expect(fixture.logs.of('error')).toEqual([]);
   });
 
-  test('skips a tick during the shutdown without logging an error', async () => {
+  test('rejects a direct call after the shutdown', async () => {
     const app = await node();
     const skipped = recordEvents(app.get(LockService), 'skipped');
     await app.close();
-    expect(await app.get(ByHand).report()).toBeUndefined();
+    await expect(app.get(ByHand).report()).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' });
     expect(skipped.filter(isReport)).toMatchObject([{ code: 'LOCK_SHUTDOWN' }]);
     expect(fixture.logs.of('error')).toEqual([]);
   });

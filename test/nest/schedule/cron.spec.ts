@@ -28,14 +28,14 @@ class Jobs {
     this.runs.push(currentLock().key);
   }
 
-  @CronLocked('nightly')
+  @CronLocked('above')
   @Cron(NEVER, { name: 'cron-locked-above' })
   async cronLockedAbove(): Promise<void> {
     this.runs.push(currentLock().key);
   }
 
   @Cron(NEVER, { name: 'cron-locked-below' })
-  @CronLocked('nightly')
+  @CronLocked('below')
   async cronLockedBelow(): Promise<void> {
     this.runs.push(currentLock().key);
   }
@@ -44,8 +44,8 @@ class Jobs {
 const JOBS = [
   { job: 'locked-above', key: 'nightly' },
   { job: 'locked-below', key: 'nightly' },
-  { job: 'cron-locked-above', key: 'scheduler:nightly' },
-  { job: 'cron-locked-below', key: 'scheduler:nightly' },
+  { job: 'cron-locked-above', key: 'scheduler:above' },
+  { job: 'cron-locked-below', key: 'scheduler:below' },
 ];
 
 describeWithRedis('A locked job of @nestjs/schedule', () => {
@@ -85,7 +85,8 @@ describeWithRedis('A locked job of @nestjs/schedule', () => {
       expect(runs).toEqual([key]);
       expect(acquired).toHaveLength(1);
       await fixture.expectNothingLocked();
-      expect(fixture.logs.of('error')).toEqual([]);
+      // A firing by hand is a direct call, whose rejection the scheduler logs.
+      expect(fixture.logs.of('error')).toHaveLength(key.startsWith('scheduler:') ? 1 : 0);
     });
   }
 

@@ -83,10 +83,14 @@ describeWithRedis('guard', () => {
   test('skips while an earlier run is active, and leaves the tick to a later caller', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const [begun, gate] = [deferred(), deferred()];
-    const running = one.guard('slow', async () => {
-      begun.resolve();
-      await gate.promise;
-    })();
+    const running = one.guard(
+      'slow',
+      async () => {
+        begun.resolve();
+        await gate.promise;
+      },
+      { minHold: 0 },
+    )();
     await begun.promise;
     const skipped = recordEvents(other, 'skipped');
     const acquired = recordEvents(other, 'acquired');
@@ -113,7 +117,7 @@ describeWithRedis('guard', () => {
   });
 
   test("takes only the task's lock if the caller has no schedule", async () => {
-    const guarded = fixture.client().guard('plain', async () => 'ran');
+    const guarded = fixture.client().guard('plain', async () => 'ran', { minHold: 0 });
     expect([await guarded(), await guarded()]).toEqual(['ran', 'ran']);
     await fixture.expectNothingLeft();
   });
@@ -149,6 +153,7 @@ describeWithRedis('guard', () => {
     ['an empty name', (locks) => locks.guard('', () => 1), /must not be empty/],
     ['a name too long to append a tick', (locks) => locks.guard('x'.repeat(1_000), () => 1), /is 1035 bytes long/],
     ['no work', (locks) => locks.guard('x', {} as never), /the work must be a function/],
+    ['a bad when', (locks) => locks.guard('x', () => 1, { when: true } as object), /"when" must be a function/],
     ['a bad period', (locks) => locks.guard('x', () => 1, { every: 0 }), /"every"/],
     ['a bad option', (locks) => locks.guard('x', () => 1, { minHold: '5 parsecs' } as object), /"minHold"/],
     [

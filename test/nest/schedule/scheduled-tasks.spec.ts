@@ -53,16 +53,12 @@ describeWithRedis('A scheduled task', () => {
     },
   );
 
-  test('causes a startup warning if another task of the same instance has its name', async () => {
+  test("may have the name of another instance's task", async () => {
     @Injectable()
     class Jobs {
       @Cron('0 0 1 1 *')
       @CronLocked('report')
       async one(): Promise<void> {}
-
-      @Cron('0 0 1 1 *')
-      @CronLocked('report')
-      async other(): Promise<void> {}
 
       @Cron('0 0 1 1 *')
       @CronLocked('report', { instance: 'payments' })
@@ -74,12 +70,10 @@ describeWithRedis('A scheduled task', () => {
       prefix: `${fixture.prefix}:p`,
     });
     await app(Jobs, [ScheduleModule.forRoot(), fixture.lockModule(), payments]);
-    expect(warnings()).toEqual([
-      expect.stringMatching(/Two scheduled tasks share the lock "scheduler:report": Jobs\.(one and Jobs\.other)/),
-    ]);
+    expect(warnings()).toEqual([]);
   });
 
-  test('causes a duplicate warning if both its class and a subclass are providers', async () => {
+  test('fails the startup if both its class and a subclass are providers', async () => {
     @Injectable()
     class Base {
       @Cron('0 0 1 1 *')
@@ -88,8 +82,11 @@ describeWithRedis('A scheduled task', () => {
     }
     @Injectable()
     class Derived extends Base {}
-    await fixture.compile({ imports: [ScheduleModule.forRoot(), fixture.lockModule()], providers: [Base, Derived] });
-    expect(warnings()).toEqual([expect.stringContaining('Base.report and Derived.report')]);
+    const starting = fixture.compile({
+      imports: [ScheduleModule.forRoot(), fixture.lockModule()],
+      providers: [Base, Derived],
+    });
+    await expect(starting).rejects.toThrow('Base.report and Derived.report');
   });
 
   test('runs at most once in nine tenths of the period with @Interval on two nodes', async () => {
@@ -129,7 +126,7 @@ describeWithRedis('A scheduled task', () => {
     expect(runs).toBe(2);
 
     const nodes = [first, second];
-    const call = async (): Promise<void[]> => Promise.all(nodes.map(async (node) => node.get(Jobs).rare()));
+    const call = async (): Promise<unknown> => Promise.allSettled(nodes.map(async (node) => node.get(Jobs).rare()));
     const skipped = nodes.map((node) => recordEvents(locksOf(node), 'skipped'));
     // The job's current schedule applies, not the one that it started with.
     const tick = Date.now() - 1_000;

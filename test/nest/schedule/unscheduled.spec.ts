@@ -1,23 +1,14 @@
 import { expect, test } from '@jest/globals';
-import { Injectable, Scope, type Provider } from '@nestjs/common';
+import { Inject, Injectable, Scope, type Provider } from '@nestjs/common';
 import { DiscoveryService, ModulesContainer } from '@nestjs/core';
-import { Cron, Interval, ScheduleModule, Timeout, type CronOptions } from '@nestjs/schedule';
+import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout, type CronOptions } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
-import { CronLocked, LockService, MemoryLockStore, type CronLockedOptions } from 'nestjs-redis-lock';
-import { attachLocks } from 'nestjs-redis-lock/testing';
+import { CronLocked, MemoryLockStore, type CronLockedOptions } from 'nestjs-redis-lock';
 import { describeWithRedis } from '../../support/redis.js';
 import { locksOf, NestFixture, type ModuleSetup } from '../support/nest-fixture.js';
 
 @Injectable()
 class Jobs {
-  @Cron('0 2 * * *')
-  async nightly(): Promise<void> {
-    await this.helper();
-  }
-
-  @CronLocked('helper')
-  async helper(): Promise<void> {}
-
   @CronLocked('held', { minHold: '1m' })
   async held(): Promise<void> {}
 
@@ -46,17 +37,55 @@ describeWithRedis('@CronLocked', () => {
   const fixture = NestFixture.use();
 
   test.each([{}, { cronJobs: false, intervals: false, timeouts: false }])(
-    'warns at startup about a method without a schedule, and about a @Timeout, unless they have minHold (%j)',
+    'warns at startup about a @Timeout without minHold or wait (%j)',
     async (options) => {
       await fixture.module({ imports: [ScheduleModule.forRoot(options)], providers: [Jobs] });
       expect(fixture.logs.of('warn')).toEqual([
-        expect.stringMatching(
-          /^\[TASK_NOT_SCHEDULED\] @CronLocked on Jobs\.helper: .* Move @CronLocked to the scheduled method.*whatever their arguments/,
-        ),
         expect.stringMatching(/^\[TASK_NOT_SCHEDULED\] @CronLocked on Jobs\.timeout: @Timeout .* Set "minHold"/),
       ]);
     },
   );
+
+  test('refuses a method that has neither a schedule nor minHold', async () => {
+    class Billing {
+      @CronLocked('bill')
+      async helper(): Promise<void> {}
+    }
+    await expect(fixture.module({ providers: [Billing] })).rejects.toThrow(
+      /Billing\.helper: .* Move @CronLocked to the scheduled method.*"minHold: 0"/,
+    );
+  });
+
+  test('refuses two tasks with one name, but only warns if guard may be replacing a deleted job', async () => {
+    class Other {
+      @Cron('0 3 * * *')
+      @CronLocked('cron')
+      async run(): Promise<void> {}
+    }
+    await expect(fixture.module({ providers: [Jobs, Other] })).rejects.toThrow('Jobs.cron and Other.run');
+    const locks = locksOf(await fixture.module({ imports: [ScheduleModule.forRoot()], providers: [Other] }));
+    locks.guard('cron', () => {});
+    expect(fixture.logs.of('warn')).toEqual([expect.stringContaining('[DUPLICATE_TASK]')]);
+  });
+
+  test("refuses a job whose schedule it can't read", async () => {
+    class Old {
+      constructor(@Inject(SchedulerRegistry) registry: SchedulerRegistry) {
+        registry.addCronJob('old', { cronTime: { source: '0 2 * * *' }, stop() {} } as never);
+      }
+
+      @CronLocked('old')
+      async run(): Promise<void> {}
+    }
+    const starting = fixture.module({ imports: [ScheduleModule.forRoot()], providers: [Old] });
+    await expect(starting).rejects.toThrow('cron 2.3 or later');
+  });
+
+  test('rejects a skipped direct call on a node whose scheduler is off', async () => {
+    const app = await fixture.module({ imports: [ScheduleModule.forRoot({ cronJobs: false })], providers: [Jobs] });
+    await fixture.lockElsewhere('scheduler:cron');
+    await expect(app.get(Jobs).cron()).rejects.toMatchObject({ code: 'LOCK_BUSY' });
+  });
 
   test('warns at startup that no task will run without ScheduleModule', async () => {
     await fixture.module({ providers: [Jobs] });
@@ -68,14 +97,12 @@ describeWithRedis('@CronLocked', () => {
 
 describeWithRedis('A task that can never run', () => {
   const fixture = NestFixture.use();
-  const neverRuns = (reason: string) => [
-    expect.stringMatching(`^\\[TASK_NOT_SCHEDULED] \\S+ can never run, .*${reason}`),
-  ];
+  const neverRuns = (reason: string) => new RegExp(`^\\S+ can never run, .*${reason}`);
   const start = async (providers: Provider[], lock: ModuleSetup['lock'] = {}, cronJobs = true) =>
     fixture.module({
       imports: [ScheduleModule.forRoot({ cronJobs })],
       providers,
-      lock: { ...lock, warnings: 'throw' },
+      lock,
     });
 
   function reports(options: CronLockedOptions = {}, cron: CronOptions = {}, scope = Scope.DEFAULT) {
@@ -95,14 +122,14 @@ describeWithRedis('A task that can never run', () => {
     [{ renew: '10s' }, 'renew', { ttl: '10s' }],
     [{ ttl: '10s' }, 'renew', { renew: '10s' }],
     [{ fair: true }, 'fair', { connection: undefined, store }],
-  ])('is logged at startup, or by guard, if %j conflicts with the module', async (options, option, lock) => {
-    const locks = locksOf(await start([reports(options)], lock));
-    locks.guard('guarded', () => {}, options);
-    expect(fixture.logs.of('warn')).toEqual([...neverRuns(`"${option}"`), ...neverRuns(`"${option}"`)]);
-    await expect(locks.runTask('report')).rejects.toThrow(`"${option}"`);
+  ])('is refused at startup, or by guard, if %j conflicts with the module', async (options, option, lock) => {
+    await expect(start([reports(options)], lock)).rejects.toThrow(neverRuns(`"${option}"`));
+    const locks = locksOf(await start([], lock));
+    expect(() => locks.guard('guarded', () => {}, options)).toThrow(neverRuns(`"${option}"`));
+    await expect(locks.runTask('guarded')).rejects.toThrow('no such task');
   });
 
-  test('is not logged if it is disabled', async () => {
+  test('is accepted if it is disabled', async () => {
     await start([reports({ minHold: '10m' }, { disabled: true })], { maxHold: '5m' });
     await start([reports({ minHold: '10m' })], { maxHold: '5m' }, false);
     expect(fixture.logs.of('warn')).toEqual([]);
@@ -111,34 +138,23 @@ describeWithRedis('A task that can never run', () => {
   test.each([
     ['intervals', Interval],
     ['timeouts', Timeout],
-  ])('is logged only if ScheduleModule has %s enabled', async (kind, Timer) => {
+  ])('is refused only if ScheduleModule has %s enabled', async (kind, Timer) => {
     class Timed {
       @Timer(3_600_000)
       @CronLocked('report', { minHold: '10m' })
       async write(): Promise<void> {}
     }
-    for (const isOn of [false, true]) {
-      await fixture.module({
+    const startWith = async (isOn: boolean) =>
+      fixture.module({
         imports: [ScheduleModule.forRoot({ [kind]: isOn })],
         providers: [Timed],
         lock: { maxHold: '5m' },
       });
-      expect(fixture.logs.of('warn')).toEqual(isOn ? neverRuns('"minHold"') : []);
-    }
+    await startWith(false);
+    await expect(startWith(true)).rejects.toThrow(neverRuns('"minHold"'));
   });
 
-  test('is logged if Nest did not build its provider, unless the provider uses attachLocks or is a stub', async () => {
-    const Reports = reports();
-    await start([{ provide: Reports, useValue: Object.assign(new Reports(), { write: async () => {} }) }]);
-    await start([
-      { provide: Reports, inject: [LockService], useFactory: (locks) => attachLocks(new Reports(), locks) },
-    ]);
-    expect(fixture.logs.of('warn')).toEqual([]);
-    await start([{ provide: Reports, useFactory: () => new Reports() }]);
-    expect(fixture.logs.of('warn')).toEqual(neverRuns('Nest did not build'));
-  });
-
-  test('is logged if another job has taken its name', async () => {
+  test('is refused if another job has taken its name', async () => {
     class Other {
       @Cron('0 3 * * *', { name: 'nightly' })
       run(): void {}
@@ -146,7 +162,7 @@ describeWithRedis('A task that can never run', () => {
     const imports = [fixture.lockModule(), ScheduleModule.forRoot()];
     const providers = [reports({}, { name: 'nightly' }), Other];
     const app = await Test.createTestingModule({ imports, providers }).setLogger(fixture.logs).compile();
-    fixture.closeLater(() => app.close());
+    fixture.closeLater(() => app.get(SchedulerRegistry).deleteCronJob('nightly'));
     // As @nestjs/schedule 4 does it. The newest refuses the second name.
     const all = new DiscoveryService(app.get(ModulesContainer)).getProviders();
     const orchestrator = all.find(({ name }) => name === 'SchedulerOrchestrator')?.instance as {
@@ -155,12 +171,11 @@ describeWithRedis('A task that can never run', () => {
     };
     orchestrator.addCron = (target: unknown, options: { name: string }) =>
       (orchestrator.cronJobs[options.name] = { target, options });
-    await app.init();
-    expect(fixture.logs.of('warn')).toEqual(neverRuns('another @Cron is named "nightly"'));
+    await expect(app.init()).rejects.toThrow(neverRuns('another @Cron is named "nightly"'));
   });
 
-  test('is logged by the scheduler if its provider is request-scoped', async () => {
-    await start([reports({}, {}, Scope.REQUEST)]);
-    expect(fixture.logs.of('warn')).toEqual([expect.stringContaining('Cannot register cron job "Reports@write"')]);
+  test('is refused if its provider is request-scoped, unless it is disabled', async () => {
+    await expect(start([reports({}, {}, Scope.REQUEST)])).rejects.toThrow(neverRuns('request-scoped'));
+    await expect(start([reports({}, { disabled: true }, Scope.REQUEST)])).resolves.toBeDefined();
   });
 });

@@ -29,7 +29,7 @@ describeWithRedisServer('A Redis that runs out of memory during the work', () =>
   });
 
   test("records a task's success", async () => {
-    await fixture.client().guard('report', fill)();
+    await fixture.client().guard('report', fill, { minHold: 0 })();
     const record = await fixture.redis.get(`${fixture.redisKey('scheduler:report')}:answer`);
     expect(JSON.parse(record ?? '{}')).toMatchObject({ lastSuccess: expect.any(Number) });
   });

@@ -71,7 +71,7 @@ describe('Diagnostics channels', () => {
     await client.acquire('order:7', { ttl: '3s' });
     fixture.queue(client, 'order:7', [{}]);
     await fixture.pass(1_001);
-    await client.guard('report', () => undefined)();
+    await client.guard('report', () => undefined, { minHold: 0 })();
     expect(received).toEqual([
       ['waiting', 'order:<>'],
       ['renewal', 'order:<>'],

@@ -31,7 +31,7 @@ describe('stats', () => {
     const { client } = fixture.client();
     await client.acquire('a', { renew: false, ttl: '1s' });
     await fixture.pass(1_100);
-    await client.guard('report', () => undefined)();
+    await client.guard('report', () => undefined, { minHold: 0 })();
     expect(client.stats().templates).toMatchObject([
       { template: 'a', acquisitions: 1, held: 0, lost: 1 },
       { template: 'scheduler:report', acquisitions: 1 },

@@ -1,4 +1,5 @@
 import { parseDuration, RETENTION, type Duration } from '../../../shared/duration.js';
+import { assertNotSeconds } from '../../../shared/duration-unit-warning.js';
 import { numberFromText } from '../../../shared/env-values.js';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 import type { AccessOptions } from '../../options/lock-options.js';
@@ -22,6 +23,13 @@ export interface TaskOptions extends Omit<AccessOptions, 'signal'> {
    * @default '1s'
    */
   retryDelay?: Duration;
+  /**
+   * Whether this node may run the task now. It's asked before each tick, catch-up, retry, direct call and `runTask`, and
+   * must return true or false synchronously. If it returns false or throws, the node leaves the run to the others. A tick
+   * that no node takes counts as missed.
+   * @default always
+   */
+  when?: () => boolean;
 }
 
 /** What a task does about missed ticks and failed runs. */
@@ -35,7 +43,7 @@ export interface Recovery {
 }
 
 /** The options that tasks have and locks don't. */
-export const RECOVERY_OPTIONS = ['catchUp', 'attempts', 'retryDelay'] as const;
+export const TASK_OPTIONS = ['catchUp', 'attempts', 'retryDelay', 'when'] as const;
 
 const MAX_ATTEMPTS = 1_000;
 
@@ -62,6 +70,7 @@ export function resolveRecovery(
     throwInvalidOption('attempts', attempts, `a whole number from 1 to ${MAX_ATTEMPTS}`, where);
   }
   const catchUpMs = catchUp === undefined ? 0 : parseDuration(catchUp, 'catchUp', where, RETENTION);
+  assertNotSeconds('catchUp', catchUp, where);
   const retryDelayMs = parseDuration(retryDelay ?? 1_000, 'retryDelay', where, { min: 1, max: 86_400_000 });
   return { catchUpMs, attempts: count, retryDelayMs, graceMs };
 }

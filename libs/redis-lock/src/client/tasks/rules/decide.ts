@@ -14,7 +14,7 @@
 // - A *plain* task (`plain-task.ts`) runs only when it's called, so it would skip a tick if a check held its lock just
 //   then. Checks advance its cursor by declaring in the settings. A late call may still run a tick behind the cursor.
 // - A *recovering* task (`recovering-task.ts`) has `catchUp` or `attempts`, so checks start runs too. Its cursor is in
-//   the record, and is final: apart from a retry, a tick behind it starts only by hand.
+//   the record, and is final: apart from a retry and a slow callback's call, a tick behind it starts only by hand.
 //
 // The steps of a decision:
 // 1. A node wakes, and starts a check if one is due: `next-check.ts`.
