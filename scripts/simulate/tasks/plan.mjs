@@ -7,6 +7,7 @@ import { deploymentPlanOf } from './deployment-plan.mjs';
  * @property {number} period
  * @property {number} workMs how long a run takes at most
  * @property {number} throws the fraction of runs that throw
+ * @property {number} [standby] the fraction of nodes whose `when` is false until the plan ends
  * @property {{ ttl: number, catchUp?: number, attempts?: number }} options
  * @property {{ at: number, kind: (typeof ACTIONS)[number], pick: number, share: number }[]} actions what the operator
  *   does
@@ -20,6 +21,9 @@ import { deploymentPlanOf } from './deployment-plan.mjs';
 
 /** The number of ticks per seed. */
 const TICKS = 50;
+
+/** Lower seeds have no standby nodes, because tests rely on their plans. */
+const STANDBY_FROM_SEED = 100_000_000;
 
 const NO_CALLERS = { callers: 0, keys: 0, operations: [], ttls: [] };
 
@@ -91,12 +95,13 @@ export function taskPlanOf(seed) {
     );
     addRefusals(faults, times, random);
   }
+  const standby = seed < STANDBY_FROM_SEED ? 0 : oneOf([0, 0, 0.5, 0.8]);
   return {
     ...base,
     ms: TICKS * period,
     slowMs,
     faults: faults.sort((one, other) => one.at - other.at),
-    task: { period, workMs, throws, options, actions: actions.sort((one, other) => one.at - other.at) },
+    task: { period, workMs, throws, standby, options, actions: actions.sort((one, other) => one.at - other.at) },
   };
 }
 
