@@ -88,6 +88,7 @@ function libraryTests(name: string): void {
     setClock(tick + 2_000);
     const job = dailyJob();
     afterTest.add(() => job.stop());
+    job.lastExecution = new Date(tick);
     return on.guard(task, () => 'ran').call(job);
   }
 
