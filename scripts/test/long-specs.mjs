@@ -25,7 +25,7 @@ const LONG = [
   'nest/schedule/(recovery-)?processes',
   'store/redis/(connection|faults|foreign-keys)',
   'store/redis/topologies/(cluster|cluster-moves|missing-commands|replicas|sentinel|sentinel-processes|sentinel-race)',
-  'store/redis/topologies/(move|sentinel-upgrade)',
+  'store/redis/topologies/(default-replicas|move|sentinel-upgrade)',
   'store/redlock/(exit|faults|processes)',
   'terminus/over-http',
   // A process or a group of servers for each test

@@ -91,9 +91,9 @@ describeWithRedisServer('The conformance command on Redis', () => {
     expect(lacks['messages']).toMatch(/lacks a permission.*NOPERM .*subscribe/);
   });
 
-  test('needs only the permissions of the documented user, except for listing and replicas', async () => {
+  test('needs only the permissions of the documented user, except for listing', async () => {
     const { lacks } = await asUser(...documentedPermissions('lock'));
-    expect(lacks).toEqual({ listing: expect.stringMatching(/'scan'/), replicas: expect.stringMatching(/'wait'/) });
+    expect(lacks).toEqual({ listing: expect.stringMatching(/'scan'/) });
   });
 
   test('says that nothing works without scripts', async () => {

@@ -23,7 +23,7 @@ test('The doctor tries every script of the library', async () => {
 
 test('The doctor tries every command that the documented user may run', () => {
   const documented = documentedPermissions('lock').flatMap((right) => (right.startsWith('+') ? [right.slice(1)] : []));
-  // These need a separate connection; see the "messages" check.
-  const own = ['subscribe', 'publish'];
+  // The checks "messages" and "replicas" try these.
+  const own = ['subscribe', 'publish', 'wait'];
   expect([...REQUIRED_COMMANDS.map(({ name }) => name), ...own].sort()).toEqual(documented.sort());
 });

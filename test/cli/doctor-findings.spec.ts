@@ -190,6 +190,21 @@ describeWithRedisServer('The doctor reports', () => {
     expect((await runDoctor(['--url', network.url])).all).toContain(finding);
   });
 
+  test.each([
+    ['+wait', 'PASS replicas: 2 replicas, in sync: locks wait for one by default'],
+    [
+      '-wait',
+      'WARN replicas: 2 replicas, in sync, but WAIT is refused: locks wait for none, so a failover can lose them',
+    ],
+  ])('whether locks wait for one of two replicas, for a user with %s', async (right, finding) => {
+    const lines = [0, 1].map((n) => `slave${n}:ip=10.0.0.${n},port=7000,state=online,offset=9,lag=0\r\n`);
+    const info = `redis_version:8.8.0\r\nrole:master\r\n${lines.join('')}`;
+    const server = await fixture.ownRedis(...PERSISTENT, '--user', `default on nopass ~* &* +@all ${right}`);
+    const { network } = await Service.before(server.port, { info });
+    fixture.closeLater(() => network.close());
+    expect((await runDoctor(['--url', network.url])).all).toContain(finding);
+  });
+
   test('its findings without leaving keys behind', async () => {
     const server = await fixture.ownRedis(...PERSISTENT);
     await runDoctor(['--url', server.url]);

@@ -84,7 +84,11 @@ describe('the tables of options and errors', () => {
       plain(option),
       plain(value),
     ]);
-    expect(Object.fromEntries(rows)).toEqual({ reentrant: 'unset', ...Object.fromEntries(defaults(DEFAULTS)) });
+    expect(Object.fromEntries(rows)).toEqual({
+      reentrant: 'unset',
+      replicas: 'unset',
+      ...Object.fromEntries(defaults(DEFAULTS)),
+    });
   });
 
   it('list every error with its code and its HTTP status', () => {

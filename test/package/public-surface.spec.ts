@@ -43,7 +43,6 @@ describe('The public surface', () => {
       watchTransactions: true,
       maxBlocked: 60_000,
       debug: false,
-      replicas: false,
       'replicas.timeout': 100,
       shutdown: { drain: 10_000 },
     });

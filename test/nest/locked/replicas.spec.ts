@@ -2,8 +2,8 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
 import { LockDefaults, Locked, LockedHandler, LockService, RedisLockModule } from 'nestjs-redis-lock';
 import { startRedis, type RedisServer } from '../../../scripts/lib/servers.mjs';
+import { askPatiently } from '../../../scripts/lib/topologies/ask.mjs';
 import { connected } from '../../support/connected.js';
-import { rejection } from '../../support/outcomes.js';
 import { describeWithRedisServer, newRedis } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { NestFixture } from '../support/nest-fixture.js';
@@ -31,10 +31,23 @@ class Without {
   async pay(): Promise<void> {}
 }
 
-const NO_INFO = /^\[EVICTION_ENABLED\] This Redis has no INFO/;
-const NO_QUORUM =
-  /^\[QUORUM_UNKNOWN\] Without INFO .*the quorum size is unknown, .*"ack: 'quorum'" will be refused\. .* a number\.$/;
-const NO_WAIT = /^\[WAIT_UNAVAILABLE\] This Redis has no WAIT .* every lock with "replicas" will be refused/;
+@Injectable()
+class ByDefault {
+  @Locked('order')
+  async buy(): Promise<void> {}
+}
+
+@Injectable()
+@LockDefaults({ replicas: false })
+class OffInClass {
+  @Locked('order')
+  async buy(): Promise<void> {}
+}
+
+const NO_WAIT = {
+  reason: 'replicas_missing',
+  message: expect.stringMatching(/^This Redis has no (WAIT|INFO), .* grant it/),
+};
 
 describeWithRedisServer('Locks that wait for replicas, on a server without WAIT and INFO', () => {
   const fixture = NestFixture.use();
@@ -46,10 +59,10 @@ describeWithRedisServer('Locks that wait for replicas, on a server without WAIT 
   afterAll(async () => server.stop());
 
   test.each([
-    ['@Locked with "replicas"', OfMethod, [NO_INFO, NO_WAIT]],
-    ['@LockDefaults with a quorum', OfClass, [NO_INFO, NO_QUORUM, NO_WAIT]],
-    ['none', Without, [NO_INFO]],
-  ])('cause startup warnings about what will not work: %s', async (_, type, warnings) => {
+    ['@Locked with "replicas"', OfMethod, [NO_WAIT]],
+    ['@LockDefaults with a quorum', OfClass, [NO_WAIT]],
+    ['none', Without, []],
+  ])('show in the health check before their first call: %s', async (_, type, problems) => {
     const payments = RedisLockModule.forRoot({ name: 'payments', store: 'memory' });
     const module = await fixture.module({
       providers: [type],
@@ -58,17 +71,34 @@ describeWithRedisServer('Locks that wait for replicas, on a server without WAIT 
     });
     const locks = module.get(LockService);
     await connected(locks);
-    const expected = warnings.map((text) => expect.stringMatching(text));
-    expect(fixture.logs.of('warn')).toEqual(expected);
-    if (type !== OfMethod) return;
-    // The warning has been logged already, and isn't repeated.
-    await rejection(module.get(OfMethod).buy());
-    expect(fixture.logs.of('warn')).toEqual(expected);
+    expect(await locks.health({ timeout: '10s' })).toMatchObject({ problems });
   });
 });
 
 describeWithRedisServer('A lock that waits for a replica', () => {
   const fixture = NestFixture.use();
+
+  test('does so by default on a master with two, unless its module, class or method turns that off', async () => {
+    const master = await fixture.ownRedis('--repl-diskless-sync-delay', '0');
+    for (let n = 0; n < 2; n++) await fixture.ownRedis('--replicaof', '127.0.0.1', String(master.port));
+    const info = async (): Promise<string> => String(await askPatiently(master, 'INFO', 'all'));
+    await waitFor(async () => (await info()).split('state=online').length === 3);
+    const hasWaited: boolean[] = [];
+    const cases = [
+      [ByDefault, { replicas: false }],
+      [OffInClass, {}],
+      [Without, {}],
+      [ByDefault, {}],
+    ] as const;
+    for (const [type, options] of cases) {
+      const imports = [RedisLockModule.forRoot({ name: 'payments', store: 'memory' })];
+      const module = await fixture.module({ providers: [type], imports, lock: { connection: master.url, ...options } });
+      await module.get<ByDefault>(type).buy();
+      await module.close();
+      hasWaited.push((await info()).includes('cmdstat_wait'));
+    }
+    expect(hasWaited).toEqual([false, false, false, true]);
+  });
 
   test('is on that replica before the work starts', async () => {
     const master = await fixture.ownRedis('--repl-diskless-sync-delay', '0');

@@ -1,7 +1,8 @@
 /**
  * What is wrong with a client's locks. The status is `down` if it's one of these:
  * - `unreachable`: Redis can't be reached, or doesn't reply in time
- * - `refusing`: Redis replies but can't keep locks, such as a replica, or a server without memory or permissions
+ * - `refusing`: Redis replies but can't keep locks, such as a replica, a server without memory or permissions, or a
+ *   master that has lost the replicas for which locks wait by default
  * - `shutdown`: the client is shutting down or closed
  *
  * With these, locks still work, but not as well as they should:

@@ -45,7 +45,7 @@ describeWithRedisServer('When the address moves to another Redis and the old one
 
   test("the manual's steps keep locks, tasks and the dashboard working", async () => {
     const { old, next, replicaOf, permit, node, failOver } = await movingAddress(fixture);
-    await permit('+wait', '+scan');
+    await permit('+scan');
     await replicaOf(next);
     const [plain, idle] = [node({ wait: '30s' }), node()];
     const replicated = node({ wait: '30s', replicas: { ack: 1, timeout: '10s' } });

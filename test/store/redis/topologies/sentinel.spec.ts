@@ -85,10 +85,10 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
     }
   });
 
-  test('reports a lock as lost if its master dies before any replica has it', async () => {
+  test('reports a lock as lost if its master dies before any replica has it, with "replicas: false"', async () => {
     const failed = await group.currentMaster();
     const replicas = group.nodes.filter((node) => node !== failed);
-    const holder = fixture.client({ ttl: '12s' });
+    const holder = fixture.client({ ttl: '12s', replicas: false });
     const lost = once(holder.events, 'lost');
     const master = newRedis(failed.url);
     for (const replica of replicas) replica.pause();

@@ -60,8 +60,8 @@ export const abortSignal: Parse<AbortSignal> = (value, option, subject) => {
 /** How long to wait for replicas if `timeout` isn't set, in ms. */
 export const REPLICAS_TIMEOUT_MS = 100;
 
-export const replicas: Parse<ReplicaDemand | undefined> = (value, option, subject) => {
-  if (flagFromText(value) === false) return undefined;
+export const replicas: Parse<ReplicaDemand | false> = (value, option, subject) => {
+  if (flagFromText(value) === false) return false;
   if (typeof value !== 'object' || value === null)
     return throwInvalidOption(option, value, 'false or { ack, timeout }', subject);
   assertKnownOptions(value, ['ack', 'timeout'], subject, { path: `${option}.` });

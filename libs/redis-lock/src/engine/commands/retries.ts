@@ -49,9 +49,14 @@ export class RetryPolicy implements RetrySchedule {
   }
 }
 
-/** Whether a retry may help. Missing replicas don't count, because the caller chose how long to wait for them. */
+/** Whether a lock was released because too few replicas acknowledged it. */
+export function lacksReplicas(error: unknown): boolean {
+  return error instanceof LockUnavailableError && error.acknowledged !== undefined;
+}
+
+/** Whether a retry may help. Missing replicas don't count if the caller chose how long to wait for them. */
 export function isRetryable(error: unknown): error is LockUnavailableError {
-  return error instanceof LockUnavailableError && error.retryable && error.acknowledged === undefined;
+  return error instanceof LockUnavailableError && error.retryable && (error.recovering || !lacksReplicas(error));
 }
 
 /** Sends a command that is safe to repeat, and retries it after a broken connection or a short outage. */

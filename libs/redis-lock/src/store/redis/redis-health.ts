@@ -2,12 +2,11 @@ import type { LockProblem } from '../../shared/health.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { withTimeout } from '../../shared/timeout.js';
 import type { GrantInbox, HealthStore, PingReply } from '../lock-store.js';
-import { ConnectedReplicas } from './connection/connected-replicas.js';
+import { ConnectedReplicas, type Ack } from './connection/connected-replicas.js';
 import { slowestRoundTrip, pollUntil } from './connection/ping.js';
 import type { LockServer, RedisConnection } from './connection/redis-connection.js';
 import type { Servers } from './connection/servers.js';
 import { POLLING, toPartialProblems, toProblem, toProblems, type ServerFailures } from './errors/health-problems.js';
-import type { Ack } from './server/handshake.js';
 import { TIMEOUT_FRACTION } from './server/server-link.js';
 
 const UNKNOWN = new LockUnavailableError('ping', 'no server is known');
@@ -40,7 +39,7 @@ export class RedisHealth implements Required<HealthStore> {
       Promise.all(lockServers.map(async ({ server }) => server.ping(left))),
       Promise.all(lockServers.map(async ({ server }) => this.checkReplicas(server, left))),
     ]);
-    const failures = pongs.map((pong) => pong.error);
+    const failures = lockServers.map(({ server }, at) => pongs[at]?.error ?? this.replicas.failureOf(server));
     return {
       roundTripMs: slowestRoundTrip(pongs),
       problems: [...problems(failures), ...this.otherProblems(lockServers)],
@@ -51,7 +50,9 @@ export class RedisHealth implements Required<HealthStore> {
     const lockServers = this.deps.servers.lockServers();
     const { failure } = this.deps.servers;
     const failures =
-      lockServers.length > 0 ? lockServers.map(({ server }) => server.failure ?? server.refusals.found) : [failure];
+      lockServers.length > 0
+        ? lockServers.map(({ server }) => server.failure ?? server.refusals.found ?? this.replicas.failureOf(server))
+        : [failure];
     return [...problems(failures), ...this.otherProblems(lockServers)];
   }
 
@@ -61,13 +62,13 @@ export class RedisHealth implements Required<HealthStore> {
     const reachable = lockServers.flatMap(({ server }) => (server.failure ? [] : [server]));
     return [
       ...(isPolling ? [POLLING] : []),
-      ...this.replicas.problems(reachable),
+      ...this.replicas.problems(reachable.filter((server) => !this.replicas.failureOf(server))),
       ...toPartialProblems(reachable.map(({ refusals, eviction }) => refusals.seen ?? eviction.refusal)),
     ];
   }
 
   private async checkReplicas(server: RedisConnection, withinMs: number): Promise<void> {
-    if (!this.replicas.areRequired || server.failure) return;
+    if (!this.replicas.areRequiredOn(server) || server.failure) return;
     const onTimeout = (): Error => new Error('no response');
     await withTimeout(this.replicas.check(server), TIMEOUT_FRACTION * withinMs, onTimeout).catch(() => undefined);
   }

@@ -1,3 +1,5 @@
+import { ENOUGH_REPLICAS } from '../../../store/redis/connection/default-replicas.js';
+import { refusesWait } from '../../../store/redis/errors/redis-errors.js';
 import { ignoresMinReplicas, parseReplicas, type Replica } from '../../../store/redis/server/server-info.js';
 import { count, fail, pass, warn, type Check } from '../check.js';
 import { NotReportedError, type Server } from '../server.js';
@@ -61,7 +63,14 @@ const replicas: Check = {
     if (all.length === 0 && needsReplica) {
       return warn('None: this master cannot fail over', 'Start a replica of it on another machine.');
     }
-    return pass(all.length === 0 ? 'None' : `${count(all.length, 'replica')}, in sync`);
+    const found = all.length === 0 ? 'None' : `${count(all.length, 'replica')}, in sync`;
+    if (all.length < ENOUGH_REPLICAS || topology === 'redlock') return pass(found);
+    if (!refusesWait(await server.call('WAIT', 0, 1).catch((error: unknown) => error)))
+      return pass(`${found}: locks wait for one by default`);
+    return warn(
+      `${found}, but WAIT is refused: locks wait for none, so a failover can lose them`,
+      'Grant +wait to this user on every server, and restart the application.',
+    );
   },
 };
 
@@ -83,10 +92,13 @@ const minReplicas: Check = {
       );
     }
     if (all.length > 0 && (needed === 0 || maxLag === 0)) {
+      const found = 'A master that is cut off from its replicas still grants locks';
+      const settings = 'min-replicas-to-write 1 and min-replicas-max-lag 10 on every server.';
+      if (all.length >= ENOUGH_REPLICAS) return warn(`${found} to a node that starts afterwards`, `Set ${settings}`);
       return warn(
-        'A master that is cut off from its replicas still grants locks',
-        'First give each master two or more replicas, or losing one server will stop all writes. Then set ' +
-          'min-replicas-to-write 1 and min-replicas-max-lag 10 on every server.',
+        found,
+        'Give each master two or more replicas, so that locks wait for one. Only then, or losing one server will ' +
+          `stop all writes, set ${settings}`,
       );
     }
     return pass(needed === 0 ? 'Not needed without replicas' : `min-replicas-to-write ${needed}`);

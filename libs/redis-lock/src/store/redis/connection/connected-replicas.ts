@@ -1,10 +1,22 @@
 import type { LockProblem } from '../../../shared/health.js';
-import type { LockUnavailableError } from '../../../shared/lock.errors.js';
+import { LockUnavailableError } from '../../../shared/lock.errors.js';
+import type { ReplicaDemand } from '../../lock-store.js';
 import { toSentence, withoutReply } from '../errors/health-problems.js';
 import type { RefusalWatch, Probe, Refusal } from '../server/refusal-watch.js';
-import type { Ack } from '../server/handshake.js';
-import type { RedisConnection } from './redis-connection.js';
+import { NO_INFO, NO_WAIT, type RedisConnection } from './redis-connection.js';
 import { quorumSize } from './replica-pool.js';
+
+/** How many replicas must have a lock. */
+export type Ack = ReplicaDemand['ack'];
+
+/** What to do about a master that has lost the replicas for which locks wait by default. */
+export const LOST_REPLICAS_REMEDY =
+  'this master had two or more replicas, and may have been replaced. Restore one, or connect to the new master. If ' +
+  'you removed them on purpose, restart the application or set "replicas: false"';
+
+const LOST_REPLICAS = new LockUnavailableError('ping', `no replica is working; ${LOST_REPLICAS_REMEDY}`, {
+  retryable: false,
+});
 
 /** Tracks whether servers have as many replicas as locks wait for, according to the latest count. */
 export class ConnectedReplicas {
@@ -20,9 +32,9 @@ export class ConnectedReplicas {
     this.acks = new Set(acks);
   }
 
-  /** Whether any lock waits for replicas. */
-  get areRequired(): boolean {
-    return this.acks.size > 0;
+  /** Whether any lock waits for this server's replicas. */
+  areRequiredOn(server: RedisConnection): boolean {
+    return this.acks.size > 0 || server.defaultReplicas?.demand !== undefined;
   }
 
   /** Records that a lock waits for this many replicas. */
@@ -37,8 +49,21 @@ export class ConnectedReplicas {
   recordAcknowledged(server: RedisConnection, count: number, wanted: number): void {
     if (count < wanted || count > (this.counts.get(server)?.last ?? Infinity)) this.record(server, count);
     // Replicas that are merely slow look healthy to a probe.
-    if (count < wanted) this.watchOf(server).onRefused(shortage(count, wanted));
-    else if (count >= this.needed(server)) this.watches.get(server)?.end();
+    if (count < wanted) this.watchOf(server).onRefused(this.failureOf(server) ?? shortage(count, wanted));
+    else if (this.watches.has(server) && count >= this.needed(server)) this.watchOf(server).end();
+    if (this.refusals.get(server)?.summary === NO_WAIT) this.refusals.delete(server);
+  }
+
+  /** Records why a command failed with which locks wait for replicas. */
+  recordFailure(server: RedisConnection, error: LockUnavailableError): void {
+    if (error.summary === NO_WAIT) server.defaultReplicas?.onNoWait();
+    if (error.summary === NO_WAIT || (error.summary === NO_INFO && this.acks.has('quorum')))
+      this.refusals.set(server, error);
+  }
+
+  /** Why a server grants no lock with the default options, if that's for lack of replicas. */
+  failureOf(server: RedisConnection): LockUnavailableError | undefined {
+    return server.defaultReplicas?.demand && this.counts.get(server)?.last === 0 ? LOST_REPLICAS : undefined;
   }
 
   /** Counts a server's replicas, and tries the commands that a lock would need. Never rejects. */
@@ -49,17 +74,15 @@ export class ConnectedReplicas {
     ]);
     if (counted.status === 'fulfilled' && counted.value)
       this.record(server, counted.value.working, counted.value.connected);
+    this.refusals.delete(server);
+    for (const each of [counted, waited])
+      if (each.status === 'rejected') this.recordFailure(server, each.reason as LockUnavailableError);
     if (this.shortageOf(server)) this.watchOf(server).onRefused();
-    const needed = this.acks.has('quorum') ? [waited, counted] : [waited];
-    const errors = needed.flatMap((each) => (each.status === 'rejected' ? [each.reason as LockUnavailableError] : []));
-    this.refusals.set(
-      server,
-      errors.find(({ retryable }) => !retryable),
-    );
   }
 
   problems(servers: readonly RedisConnection[]): readonly LockProblem[] {
     for (const server of servers) {
+      if (!this.areRequiredOn(server)) continue;
       const refusal = this.refusals.get(server) ?? this.shortageOf(server) ?? this.watches.get(server)?.seen;
       if (refusal) return [{ reason: 'replicas_missing', message: toSentence(withoutReply(refusal.what)) }];
     }
@@ -68,12 +91,13 @@ export class ConnectedReplicas {
 
   private needed(server: RedisConnection): number {
     const most = this.counts.get(server)?.most ?? 0;
-    return Math.max(...[...this.acks].map((ack) => (ack === 'quorum' ? quorumSize(most) : ack)));
+    const byDefault = server.defaultReplicas?.demand ? 1 : 0;
+    return Math.max(byDefault, ...[...this.acks].map((ack) => (ack === 'quorum' ? quorumSize(most) : ack)));
   }
 
   private shortageOf(server: RedisConnection): Refusal | undefined {
     const [working, needed] = [this.counts.get(server)?.last ?? Infinity, this.needed(server)];
-    return working < needed ? shortage(working, needed) : undefined;
+    return this.failureOf(server) ?? (working < needed ? shortage(working, needed) : undefined);
   }
 
   private watchOf(server: RedisConnection): RefusalWatch<Refusal> {

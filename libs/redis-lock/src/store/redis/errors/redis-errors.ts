@@ -207,6 +207,13 @@ export function isRefusal(error: unknown): error is Error {
   return error instanceof Error && REFUSALS.some((begins) => begins.test(error.message));
 }
 
+/** Whether WAIT is unavailable. Some Redis-compatible servers know the command, but reject its arguments. */
+export function refusesWait(error: unknown): error is Error {
+  return (
+    isRefusal(error) || (error instanceof Error && REFUSED.begins.test(error.message) && !findKnownError(error.message))
+  );
+}
+
 /**
  * Whether ioredis is only reporting its own cleanup after a lost connection. Such an error gives neither the cause nor
  * a remedy, and names options that we set.

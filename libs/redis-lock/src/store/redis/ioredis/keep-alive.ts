@@ -5,6 +5,9 @@ import { withTimeout } from '../../../shared/timeout.js';
 /** How long a connection may be idle, in ms. The ioredis option `keepAlive` replaces the default. */
 const IDLE_MS = { default: 30_000, min: 1_000, max: 7_200_000 };
 
+/** The event that a connection emits before it's probed. */
+export const IDLE = 'idle';
+
 /**
  * Keeps a NAT, a load balancer or the server from dropping an idle connection, and replaces a connection that was
  * dropped anyway. TCP keep-alive alone isn't enough, because proxies and Redis count only commands as activity.
@@ -23,6 +26,7 @@ export function keepAlive(redis: Redis, limitMs: number, probeKey?: string): voi
     const isIdle = stream.bytesRead === read && redis.commandQueue?.peekFront?.()?.command?.name !== 'wait';
     read = stream.bytesRead;
     if (!isIdle) return;
+    redis.emit(IDLE);
     // An error reply also proves that the connection is alive.
     const reply = touch(redis, probeKey).catch(() => undefined);
     withTimeout(reply, limitMs, () => new Error(`No response for ${limitMs} ms`)).catch((error: Error) =>

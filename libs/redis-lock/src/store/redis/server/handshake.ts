@@ -1,9 +1,5 @@
 import type { Redis } from 'ioredis';
-import type { ReplicaDemand } from '../../lock-store.js';
 import { isDisconnectNoise, isRefusal } from '../errors/redis-errors.js';
-
-/** How many replicas must have a lock. */
-export type Ack = ReplicaDemand['ack'];
 
 /** What a server reports about itself when we connect. */
 export interface Handshake {
@@ -11,18 +7,10 @@ export interface Handshake {
   readonly timeUs: number | undefined;
   /** The reply to INFO, or '' if the server refuses it. */
   readonly info: string;
-  /** Why INFO is unavailable; `noWait` is the same for WAIT. */
+  /** Why INFO is unavailable. */
   readonly noInfo: Error | undefined;
-  readonly noWait: Error | undefined;
   /** The server is still loading its data, so it can't run scripts yet. */
   readonly isLoading: boolean;
-}
-
-export interface HandshakeOptions {
-  /** The scripts to load into the server. */
-  readonly scripts: readonly { readonly lua: string }[];
-  /** The replica counts that locks will wait for, as far as they are known. */
-  readonly acks: readonly Ack[];
 }
 
 /**
@@ -30,21 +18,18 @@ export interface HandshakeOptions {
  * that the scripts don't use may be forbidden, renamed or unknown.
  * @throws if the connection breaks, because that says nothing about the server.
  */
-export async function sendHandshake(redis: Redis, { scripts, acks }: HandshakeOptions): Promise<Handshake> {
+export async function sendHandshake(redis: Redis, scripts: readonly { readonly lua: string }[]): Promise<Handshake> {
   const loads = scripts.map(async ({ lua }) => replyOrError(redis.call('SCRIPT', 'LOAD', lua)));
-  const [info, time, wait, ...loaded] = await Promise.all([
+  const [info, time, ...loaded] = await Promise.all([
     replyOrError(redis.call('INFO')),
     replyOrError(redis.time()),
-    // This waits for no replica, and returns at once.
-    acks.length > 0 ? replyOrError(redis.wait(0, 0)) : undefined,
     ...loads,
   ]);
   return {
     timeUs: Array.isArray(time) ? Number(time[0]) * 1e6 + Number(time[1]) : undefined,
     info: typeof info === 'string' ? info : '',
     noInfo: isRefusal(info) ? info : undefined,
-    noWait: isRefusal(wait) ? wait : undefined,
-    isLoading: /^loading:1/m.test(String(info)) || [wait, ...loaded].some(isLoading),
+    isLoading: /^loading:1/m.test(String(info)) || loaded.some(isLoading),
   };
 }
 
