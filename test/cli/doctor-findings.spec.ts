@@ -199,7 +199,11 @@ describeWithRedisServer('The doctor reports', () => {
   ])('whether locks wait for one of two replicas, for a user with %s', async (right, finding) => {
     const lines = [0, 1].map((n) => `slave${n}:ip=10.0.0.${n},port=7000,state=online,offset=9,lag=0\r\n`);
     const info = `redis_version:8.8.0\r\nrole:master\r\n${lines.join('')}`;
-    const server = await fixture.ownRedis(...PERSISTENT, '--user', `default on nopass ~* &* +@all ${right}`);
+    const server = await fixture.ownRedis(
+      ...PERSISTENT,
+      '--user',
+      ...`default on nopass ~* &* +@all ${right}`.split(' '),
+    );
     const { network } = await Service.before(server.port, { info });
     fixture.closeLater(() => network.close());
     expect((await runDoctor(['--url', network.url])).all).toContain(finding);
