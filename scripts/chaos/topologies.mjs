@@ -139,13 +139,15 @@ async function sentinel(args) {
     faults: {
       ...common(nodes),
       'master hangs': async (_, share) => hang(await group.currentMaster(), 50 + share * (HANGS_MS - 50)),
-      'master killed': async () => {
+      'master killed': async (pick) => {
         await until('a replica is in sync', isWhole);
         const master = await group.currentMaster();
         await master.kill();
         // Wait for the failover, or the Sentinels treat the restarted server as master.
         await until('all Sentinels name another master', async () => !(await group.namedMasters()).has(master.port));
         await master.start();
+        // The Sentinels take long to demote it, and until then locks wait for no replica.
+        if (pick < 0.75) await toAll([master], 'REPLICAOF', '127.0.0.1', String((await group.currentMaster()).port));
       },
       'Sentinel restarted': async (pick) => at(group.sentinels, pick).restart(),
       'replica killed': async (pick) => {
