@@ -87,6 +87,14 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
       expect(await waiting).toBe(1);
     });
 
+    test('makes each key of an array busy', async () => {
+      const busy = await makeBusy(locks, ['seat:1', lockKey`seat:${2}`]);
+      expect(busy.keys).toEqual(['seat:1', 'seat:2']);
+      for (const key of busy.keys) expect(await locks.tryAcquire(['seat:3', key])).toBeNull();
+      expect(await busy.release()).toBe('released');
+      expect(await locks.tryRun(busy.keys, () => 1)).toEqual({ ran: true, value: 1 });
+    });
+
     test('frees the key at the end of an "await using" block', async () => {
       {
         await using busy = await makeBusy(locks, 'order');
