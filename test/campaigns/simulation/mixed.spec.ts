@@ -303,7 +303,7 @@ const BEYOND_LIMITS: [
   ],
   [
     'is unfair after the server has lost its scripts',
-    'queue: canQueue ? { arrival: this.arrival,',
+    'queue: canQueue ? { arrival: this.arrival ?? this.firstArrival,',
     'queue: canQueue ? { arrival: this.arrival ?? Math.floor(1e9 - at.monotonic),',
     /: fairness: /,
     289,
