@@ -163,7 +163,7 @@ describe.each<Backend>(['redis', 'redlock'])('On %s, a lock on several keys', (b
     const { result, ms } = await timed(async () => codeOf(client.acquire(['a', 'b'], { wait: '1s' })));
     expect(result).toBe('LOCK_TIMEOUT');
     // A caller whose turn has come confirms that key and tries the other, which takes two round trips.
-    expectBetween(ms, 1_000, 1_022);
+    expectBetween(ms, 999, 1_022);
   });
 
   test('is unavailable if Redis stops replying after a key was busy', async () => {

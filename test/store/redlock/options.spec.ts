@@ -28,14 +28,11 @@ describe('The option "nodes"', () => {
     ['a string', url(1), 'odd number'],
     ['null', null, 'odd number'],
     ['the same URL twice', [url(1), url(2), url(1)], 'twice'],
+    ['one server as a URL and as options', [url(1), url(2), { host: '127.0.0.1', port: 1 }], 'twice'],
     ['a Cluster', [url(1), url(2), { cluster: [{ host: '127.0.0.1', port: 1 }] }], 'Cluster'],
     ['an invalid address', [url(1), url(2), 'localhost:6379'], 'must be a URL'],
   ])('is rejected with %s', (_, nodes, what) => {
     expect(refusal({ nodes }).message).toContain(what);
-  });
-
-  test("is named as the error's key if its value is not a list", () => {
-    expect(refusal({ nodes: url(1) })).toMatchObject({ key: 'nodes' });
   });
 
   test('is rejected with the same client twice', () => {

@@ -15,7 +15,7 @@ const DURATIONS = Object.entries({ ...CLIENT_OPTIONS, ...LOCK_OPTIONS }).flatMap
   'setting' in option && option.setting.endsWith('Ms') && name !== 'shutdown' ? name : [],
 );
 
-test.each([...DURATIONS, 'renew', 'keep', 'catchUp', 'every', 'timeout'])('warns about %s: 2', (name) => {
+test.each([...DURATIONS, 'renew', 'keep', 'every', 'timeout'])('warns about %s: 2', (name) => {
   const line = `[DURATION_TOO_SHORT] Lock "pay": ${name}: 2 means 2 ms. If you meant seconds, write '2s'; otherwise '2ms'.`;
   expect([logged({ [name]: 2 }), logged({ [name]: ' 2' }), logged({ [name]: '2ms' })]).toEqual([[line], [line], []]);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { Redis, type RedisOptions } from 'ioredis';
+import { Cluster, Redis, type RedisOptions } from 'ioredis';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 import { parseConnection } from './parse-connection.js';
 import { parseRedisUrl } from './redis-url.js';
@@ -78,6 +78,7 @@ describe('A connection from the environment', () => {
     ['ioredis ignores "ssl"', { sentinels: [{ host: 'a', port: 1 }], name: 'm', ssl: true }],
     ['ioredis ignores "ssl"', { cluster: ['a:1'], options: { redisOptions: { ssl: true } } }],
     ['ioredis ignores "ssl"', new Redis({ lazyConnect: true, ssl: true } as RedisOptions)],
+    ['ioredis ignores "ssl"', new Cluster(['a:1'], { lazyConnect: true, redisOptions: { ssl: true } as RedisOptions })],
     ['ioredis ignores "socket.tls"', { host: 'a', socket: { tls: true } }],
     ['ioredis ignores "hostname", so it would use localhost. Set "host"', { hostname: 'a', port: 7000 }],
     ['ioredis ignores "hostname"', { host: '', hostname: 'a' }],
