@@ -1,10 +1,12 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { Cluster } from 'ioredis';
 import { createLockClient, LockBusyError, MemoryLockStore, type LockClient } from 'nestjs-redis-lock/core';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { RedlockServers } from '../../store/redlock/servers.js';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { ClusterFixture } from '../../support/cluster-fixture.js';
+import { waitFor } from '../../support/wait-for.js';
 import { opposedPairs } from './opposed.js';
 
 /** What several keys do on every store. `make` gives a client that is connected. */
@@ -85,6 +87,29 @@ describeWithRedisServer('Several keys of a Cluster, in different slots', () => {
       for (const key of lock.keys) expect(await client.isLocked(key)).toBe(true);
     });
     expect(fixture.warnings).toEqual([]);
+  });
+
+  test("go ahead of a later caller, also if the tokens of one key's slot are ahead", async () => {
+    const [client, other] = [fixture.client(), fixture.client()];
+    const redis = new Cluster(fixture.cluster.nodes.map(({ url }) => url));
+    fixture.closeLater(() => redis.disconnect());
+    const queue = `${fixture.prefix}:{b}:queue`;
+    await client.run('a', () => undefined);
+    const [counter] = await fixture.redisKeys();
+    await redis.set(counter ?? '', (Date.now() + 60_000) * 1_000);
+    const held = await other.acquire('b');
+    const order: string[] = [];
+    const options = { fair: true, wait: '30s' } as const;
+    const list = client.run(['a', 'b'], () => order.push('list'), options);
+    await waitFor(async () => (await redis.zcard(queue)) === 1);
+    // The place is dated by an estimate of the server's clock, which can be a round trip late.
+    const [, place] = await redis.zrange(queue, 0, 0, 'WITHSCORES');
+    expect(Number(place) / 1_000).toBeLessThan(Date.now() + 10_000);
+    await waitFor(() => Date.now() > Number(place) / 1_000);
+    const later = other.run('b', () => order.push('later'), options);
+    await waitFor(async () => (await redis.zcard(queue)) === 2);
+    await Promise.all([held.release(), list, later]);
+    expect(order).toEqual(['list', 'later']);
   });
 });
 
