@@ -22,11 +22,14 @@ const APP = `
     console.log(error.message);
   }
   const user = [];
-  class Users {
-    @Locked('user:<user2>')
-    async merge(user, user2) {}
+  try {
+    class Users {
+      @Locked('user:<user2>')
+      async merge(user, user2) {}
+    }
+  } catch (error) {
+    console.log(error.message);
   }
-  user.push(Users);
   @Module({ imports: [RedisLockModule.forRoot({ store: 'memory' })], providers: user })
   class App {}
   NestFactory.createApplicationContext(App).then((app) => app.close());
@@ -40,7 +43,7 @@ describeWithRedis('An app that esbuild has bundled with the library', () => {
   test.each([
     ['cjs', 'app.cjs'],
     ['esm', 'app.mjs'],
-  ])('takes locks, and warns about what bundling broke: %s', async (format, name) => {
+  ])('takes locks, and names what bundling broke: %s', async (format, name) => {
     await mkdir(join(modules, '.cache'), { recursive: true });
     const folder = await mkdtemp(join(modules, '.cache/bundle-'));
     try {
