@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { Body, Controller, Param, ParseFloatPipe, ParseIntPipe, Post, Query } from '@nestjs/common';
+import { Body, Controller, Headers, Param, ParseFloatPipe, ParseIntPipe, Post, Query, UsePipes } from '@nestjs/common';
 import { currentLock, FencedHandler, IdempotentHandler, LockedHandler } from 'nestjs-redis-lock';
 import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
@@ -18,8 +18,44 @@ class Order {
 /** Responds with the key, whatever the handler's values are. */
 const key: (...values: unknown[]) => string = () => currentLock().key;
 
+class Hex {
+  transform(text: string): number {
+    return parseInt(text, 16);
+  }
+}
+
+@Controller('class')
+@UsePipes(Hex)
+class Decoded {
+  @Post(':id')
+  @LockedHandler('v:<params.id>')
+  decoded(@Param('id') id: number): string {
+    return key(id);
+  }
+}
+
 @Controller()
 class Vouchers {
+  @Post('method/:id')
+  @UsePipes(new Hex())
+  @LockedHandler('v:<params.id>')
+  decoded(@Param('id') id: number): string {
+    return key(id);
+  }
+
+  @Post('validated/:id')
+  @UsePipes(ParseIntPipe)
+  @LockedHandler('v:<params.id>')
+  validated(@Param('id') id: number): string {
+    return key(id);
+  }
+
+  @Post('header')
+  @LockedHandler('v:<headers.x-store>')
+  header(@Headers('x-store') store: number): string {
+    return key(store);
+  }
+
   @Post('typed/:id')
   @LockedHandler('v:<params.id>')
   typed(@Param('id') id: number): string {
@@ -83,10 +119,10 @@ class Vouchers {
 
 describeWithRedis('A value of a request that its handler takes as a number', () => {
   const fixture = NestFixture.use();
-  const headers = { 'x-fencing-token': '1', 'idempotency-key': 'a' };
+  const headers = { 'x-fencing-token': '1', 'idempotency-key': 'a', 'x-store': '007' };
 
   async function start(): Promise<(path: string, id?: unknown) => Promise<unknown>> {
-    const server = await fixture.server({ controllers: [Vouchers] });
+    const server = await fixture.server({ controllers: [Vouchers, Decoded] });
     return async (path, id) => {
       const { status, text } = await server.post(path, { line: { id } }, headers);
       return status === 201 ? text : status;
@@ -97,7 +133,7 @@ describeWithRedis('A value of a request that its handler takes as a number', () 
     const post = await start();
     for (const id of ['09', '%2B9', '9.0', '0x9', '9e0', '%209', '-0']) expect(await post(`/typed/${id}`)).toBe(400);
     const others = [post('/piped/09'), post('/query?id=09'), post('/dto', '09'), post('/fenced/09')];
-    expect(await Promise.all(others)).toEqual([400, 400, 400, 400]);
+    expect(await Promise.all([...others, post('/validated/09')])).toEqual([400, 400, 400, 400, 400]);
   });
 
   test('keeps its key if it is canonical, a fraction, too large to be exact or no number', async () => {
@@ -108,9 +144,11 @@ describeWithRedis('A value of a request that its handler takes as a number', () 
     expect([others, await post('/fenced/9')]).toEqual([['v:9', 'v:9', 'v:9', 'v:9'], '9']);
   });
 
-  test('keeps its spelling as a string, behind another pipe, with a format, and in a scope', async () => {
+  test('keeps its spelling as a string, behind another pipe, with a format, in a header and in a scope', async () => {
     const post = await start();
-    for (const route of ['text', 'hash', 'float', 'padded']) expect(await post(`/${route}/09`)).toBe('v:09');
+    for (const route of ['text', 'hash', 'method', 'class', 'float', 'padded'])
+      expect(await post(`/${route}/09`)).toBe('v:09');
+    expect(await post('/header')).toBe('v:007');
     expect(await post('/idempotent/09')).toBe('v:09:a');
   });
 });

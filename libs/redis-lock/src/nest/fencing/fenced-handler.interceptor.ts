@@ -31,7 +31,7 @@ export function fencedHandlerInterceptor(
       const request = context.switchToHttp().getRequest<KeyedRequest>();
       const header = (request['headers'] as Record<string, string | undefined>)[FENCING_TOKEN_HEADER];
       if (header === undefined && !required) return next.handle();
-      checkSpelling(request);
+      checkSpelling(context);
       const key = fillFromRequest(template, request);
       const token = parseToken(header, key.text);
       return defer(() => from(this.locks.fence(key, token, options))).pipe(switchMap(() => next.handle()));
