@@ -62,6 +62,41 @@ describeWithRedis('A method whose first lock is lost during the wait for its sec
     expect([error, work.mock.calls]).toMatchObject([{ code: 'LOCK_LOST', key: 'user' }, []]);
   });
 
+  const warn = { ...short, onLost: 'warn' } as const;
+  test.each([
+    ['two @Locked', [Locked('user', warn), Locked('shop', long)]],
+    ['several keys', [Locked(['cart', 'user'], warn), Locked('shop', long)]],
+    ['@LockedHandler and @Locked', [LockedHandler('user', warn), Locked('shop', long)]],
+    ['two @LockedHandler', [LockedHandler('shop', long), LockedHandler('user', warn)]],
+  ])("starts with %s if that lock has onLost: 'warn'", async (_, decorators) => {
+    @Controller()
+    class Payments {
+      @Post()
+      @applyDecorators(...(decorators.toReversed() as MethodDecorator[]))
+      async pay(): Promise<string> {
+        return 'paid';
+      }
+    }
+    const server = await fixture.server({ controllers: [Payments] });
+    expect((await loseDuring(server.locks, async () => server.post('/'))).text).toBe('paid');
+  });
+
+  test.each([
+    ['one lock', [Locked('<0>', { ...short, ...long })]],
+    ['a lock below', [Locked('<0>', { ...short, ...long }), Locked('other:<0>')]],
+    ['a lock above', [Locked('other:<0>'), Locked('<0>', { ...short, ...long })]],
+  ])('starts if the lost lock belongs to another call of the method, with %s', async (_, decorators) => {
+    class Payments {
+      @applyDecorators(...(decorators.toReversed() as MethodDecorator[]))
+      async pay(key: string): Promise<string> {
+        return key === 'user' ? this.pay('shop') : 'paid';
+      }
+    }
+    const app = await fixture.module({ providers: [Payments] });
+    const error = await loseDuring(locksOf(app), async () => rejection(app.get(Payments).pay('user')));
+    expect(error).toMatchObject({ code: 'LOCK_LOST', result: 'paid' });
+  });
+
   test('starts if the lost lock belongs to another method, which may be undoing its work', async () => {
     class Payments {
       @Locked('user', short)
