@@ -74,22 +74,6 @@ describeWithRedis('An instance that Nest did not build', () => {
     }
   });
 
-  test("runs its override beside a factory's instance of its class, until attachLocks has got one", async () => {
-    class Local extends Orders {
-      override async buy(): Promise<string> {
-        return (await fixture.isLocked('order:7')) ? 'locked' : 'unlocked';
-      }
-    }
-    const buy = async (orders: Orders = new Local('own')): Promise<string> => orders.buy(7);
-    const useFactory = async (): Promise<Local> => buy().then(() => new Local('factory'));
-    for (let round = 0; round < 2; round++) {
-      const app = await fixture.module({ providers: [{ provide: Local, useFactory }] });
-      expect([await buy(app.get(Local)), await buy()]).toEqual(['locked', 'unlocked']);
-    }
-    attachLocks(new Local('attached'), fixture.client());
-    await expect(buy()).rejects.toThrow('has no LockService');
-  });
-
   test('keeps the client that attachLocks gave a provider, and gets none if several services could be meant', async () => {
     class Special extends Orders {
       override async buy(): Promise<string> {

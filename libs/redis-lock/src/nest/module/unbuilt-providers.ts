@@ -1,6 +1,6 @@
 import type { ModulesContainer } from '@nestjs/core';
 import { methodLocksOf } from '../locked/method-lock-registry.js';
-import { injectedService, serveLockService } from '../locked/wrap-method.js';
+import { attachLockService, injectedService } from '../locked/wrap-method.js';
 import { providersIn } from '../service/discovery.js';
 import type { LockService } from '../service/lock.service.js';
 import { isMock } from '../service/mocked-service.js';
@@ -23,7 +23,7 @@ function serve(provider: object, locks: LockService | undefined, name: string | 
   try {
     const own = injectedService(provider, name) as LockService | undefined;
     // Tests may pass one object to one application after another.
-    if (!own || (!isMock(own) && own.engine.shutdown.state === 'closed')) serveLockService(provider, locks, name);
+    if (!own || (!isMock(own) && own.engine.shutdown.state === 'closed')) attachLockService(provider, locks, name);
   } catch {
     // It's frozen, has no instance outside a request, or is a proxy whose traps throw there.
   }
