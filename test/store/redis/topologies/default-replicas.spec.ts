@@ -205,6 +205,128 @@ describeWithRedisServer('A lock without the option "replicas"', () => {
       expect(await waitsOn(next.master)).toBe(1);
     });
 
+    test('is granted again on a master that was demoted and promoted, although it has no replica left', async () => {
+      const { master, replicas, connection } = await group(2);
+      const client = fixture.client({ connection, commandTimeout: '1s' });
+      await lockOnce(client);
+      await remove(master, replicas);
+      await ask(master, 'REPLICAOF', '127.0.0.1', String(replicas[0]?.port));
+      await ask(master, 'REPLICAOF', 'NO', 'ONE');
+      expect(await lockOnce(client)).toBe('done');
+      expect(await client.health({ timeout: '10s' })).toMatchObject({ status: 'up' });
+    });
+
+    test('is still refused on a promoted master that has lost its replicas, once its backlog has expired', async () => {
+      const { master: first, replicas } = await group(1);
+      const [master] = replicas as [RedisServer];
+      await ask(master, 'REPLICAOF', 'NO', 'ONE');
+      await ask(first, 'REPLICAOF', '127.0.0.1', String(master.port));
+      const second = await replicaOf(master);
+      await untilReplicas(master, 2);
+      const client = fixture.client({ connection: master.url, ...IMPATIENT });
+      await client.run('order', () => undefined, { wait: '30s' });
+      await ask(master, 'CONFIG', 'SET', 'repl-backlog-ttl', 1);
+      await remove(master, [first, second]);
+      await waitFor(async () => String(await ask(master, 'INFO', 'replication')).includes('repl_backlog_active:0'));
+      expect(await client.health({ timeout: '10s' })).toMatchObject(DOWN);
+    });
+
+    test('is neither busy nor left behind when new connections lead to another master', async () => {
+      const [old, next] = await Promise.all([group(2), group(2)]);
+      const address = await Network.to(old.master.port, next.master.port);
+      fixture.closeLater(() => address.close());
+      const client = fixture.client({ connection: address.url });
+      await connected(client);
+      address.pointAt(next.master.port);
+      await waitFor(() => address.count() === 2);
+      expect(await client.tryAcquire('order')).not.toBeNull();
+      const holders = [old, next].map(async ({ master }) => ask(master, 'EXISTS', fixture.redisKey('order')));
+      expect(await Promise.all(holders)).toEqual([0, 1]);
+    });
+
+    test('goes on after a password has changed, and is reported as down without a connection for WAIT', async () => {
+      const { master, replicas } = await group(2);
+      await ask(master, 'ACL', 'SETUSER', 'app', 'on', '>old', '~*', '&*', '+@all');
+      const client = fixture.client({ connection: `redis://app:old@127.0.0.1:${master.port}` });
+      const clients = async (): Promise<string> => String(await ask(master, 'CLIENT', 'LIST'));
+      await connected(client);
+      await waitFor(async () => (await clients()).split('user=app').length === 3);
+      await ask(master, 'ACL', 'SETUSER', 'app', '>new', '<old');
+
+      for (const replica of replicas) replica.pause();
+      const first = client.tryAcquire('order');
+      const id = await waitFor(async () => /id=(\d+) .*flags=b/.exec(await clients())?.[1]);
+      const second = client.tryAcquire('payment');
+      await waitFor(async () => String(await ask(master, 'ACL', 'LOG')).includes('auth'));
+      for (const replica of replicas) replica.resume();
+      expect(await Promise.all([first, second])).toMatchObject([{ key: 'order' }, { key: 'payment' }]);
+      expect(await lockOnce(client, 'stock')).toBe('done');
+      expect(await client.health({ timeout: '10s' })).toMatchObject({ status: 'up' });
+
+      await ask(master, 'CLIENT', 'KILL', 'ID', String(id));
+      await waitFor(async () => (await client.health({ timeout: '10s' })).status === 'down');
+    });
+
+    test.each(['acquire', 'join'])('%s starts with its full lease after a slow replica', async (kind) => {
+      const { master, replicas, connection } = await group(2);
+      const client = fixture.client({ connection, commandTimeout: '30s' });
+      const options = { ttl: '10s', renew: false } as const;
+      const shared = await fixture
+        .client({ connection, replicas: false })
+        .acquire('joined', { ttl: 5_000, renew: false });
+      await connected(client);
+      for (const replica of replicas) replica.pause();
+      const waits = await waitsOn(master);
+      const pending = kind === 'join' ? client.join(shared.serialize(), options) : client.acquire('order', options);
+      const key = fixture.redisKey(kind === 'join' ? 'joined' : 'order');
+      const expiry = async (): Promise<number> => Number(await ask(master, 'PTTL', key)) + Date.now();
+      await waitFor(async () => (await waitsOn(master)) > waits);
+      const before = await expiry();
+      await waitFor(() => before - Date.now() < 9_000);
+      replicas[0]?.resume();
+      await pending;
+      expect(await expiry()).toBeGreaterThan(before + 500);
+      expect(await waitsOn(master)).toBe(waits + 1);
+    });
+
+    test('names the replicas if its lease ends while it waits for them', async () => {
+      const { master, replicas } = await group(2);
+      const network = await Network.to(master.port);
+      fixture.closeLater(() => network.close());
+      const client = fixture.client({ connection: network.url, commandTimeout: '30s' });
+      await lockOnce(client, 'first');
+      for (const replica of replicas) replica.pause();
+      const error = rejection(client.acquire('order', { ttl: 500, wait: '3s' }));
+      await waitFor(async () => (await waitsOn(master)) === 2);
+      await waitFor(async () => (await ask(master, 'EXISTS', fixture.redisKey('order'))) === 0);
+      network.delay('answers', () => 600);
+      replicas[0]?.resume();
+      expect(await error).toMatchObject({ message: expect.stringContaining('expired during the wait for replicas') });
+    });
+
+    test('tries again after an unknown error from a WAIT that has worked before', async () => {
+      const { master } = await group(2);
+      const errors: string[] = [];
+      const { network } = await Service.before(master.port, {
+        refuses: ([name]) => (name === 'wait' ? errors.pop() : undefined),
+      });
+      fixture.closeLater(() => network.close());
+      const client = fixture.client({ connection: network.url });
+      await lockOnce(client);
+      errors.push('ERR backend timeout');
+      expect([await waitsDuring(master, async () => lockOnce(client)), errors]).toEqual([1, []]);
+    });
+
+    test('starts to wait once WAIT is granted', async () => {
+      const { master, connection } = await group(2);
+      await ask(master, 'ACL', 'SETUSER', 'default', '-wait');
+      const client = fixture.client({ connection });
+      await lockOnce(client);
+      await ask(master, 'ACL', 'SETUSER', 'default', '+wait');
+      await waitFor(async () => waitsDuring(master, async () => lockOnce(client)));
+      expect(await waitsDuring(master, async () => lockOnce(client))).toBe(1);
+    });
+
     test('tries WAIT only once where that is forbidden, and then does without', async () => {
       const { master, replicas, connection } = await group(2);
       await ask(master, 'ACL', 'SETUSER', 'default', '-wait');

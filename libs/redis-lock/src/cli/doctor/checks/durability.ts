@@ -69,7 +69,7 @@ const replicas: Check = {
       return pass(`${found}: locks wait for one by default`);
     return warn(
       `${found}, but WAIT is refused: locks wait for none, so a failover can lose them`,
-      'Grant +wait to this user on every server, and restart the application.',
+      'Grant +wait to this user on every server.',
     );
   },
 };

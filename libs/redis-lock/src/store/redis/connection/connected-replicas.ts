@@ -2,6 +2,7 @@ import type { LockProblem } from '../../../shared/health.js';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import type { ReplicaDemand } from '../../lock-store.js';
 import { toSentence, withoutReply } from '../errors/health-problems.js';
+import { isRefusal } from '../errors/redis-errors.js';
 import type { RefusalWatch, Probe, Refusal } from '../server/refusal-watch.js';
 import { NO_INFO, NO_WAIT, type RedisConnection } from './redis-connection.js';
 import { quorumSize } from './replica-pool.js';
@@ -56,14 +57,16 @@ export class ConnectedReplicas {
 
   /** Records why a command failed with which locks wait for replicas. */
   recordFailure(server: RedisConnection, error: LockUnavailableError): void {
-    if (error.summary === NO_WAIT) server.defaultReplicas?.onNoWait();
-    if (error.summary === NO_WAIT || (error.summary === NO_INFO && this.acks.has('quorum')))
+    const isWaitRefused = lacksWait(server, error);
+    if (isWaitRefused) server.defaultReplicas?.onNoWait();
+    if ((isWaitRefused && this.acks.size > 0) || (error.summary === NO_INFO && this.acks.has('quorum')))
       this.refusals.set(server, error);
   }
 
-  /** Why a server grants no lock with the default options, if that's for lack of replicas. */
+  /** Why a server grants no lock with the default options, if that's because it can't wait for replicas. */
   failureOf(server: RedisConnection): LockUnavailableError | undefined {
-    return server.defaultReplicas?.demand && this.counts.get(server)?.last === 0 ? LOST_REPLICAS : undefined;
+    if (!server.defaultReplicas?.demand) return undefined;
+    return this.counts.get(server)?.last === 0 ? LOST_REPLICAS : server.replicaPool.failure;
   }
 
   /** Counts a server's replicas, and tries the commands that a lock would need. Never rejects. */
@@ -117,6 +120,11 @@ export class ConnectedReplicas {
     const { most = 0 } = this.counts.get(server) ?? {};
     this.counts.set(server, { last: working, most: Math.max(most, connected) });
   }
+}
+
+/** Whether an error shows that WAIT is unavailable. Where it has worked, only a plain refusal does, such as NOPERM. */
+export function lacksWait(server: RedisConnection, { summary, cause }: LockUnavailableError): boolean {
+  return summary === NO_WAIT && (!server.replicaPool.hasWaited || isRefusal(cause));
 }
 
 function shortage(working: number, needed: number): Refusal {
