@@ -1,4 +1,3 @@
-import type { NewRun } from '../data/recorded-runs.js';
 import { isSameRecord } from '../data/task-record.js';
 import { intervalOf } from '../data/tick-timing.js';
 import { catchUp, followSchedule } from './catch-up.js';
@@ -14,15 +13,8 @@ function plan(facts: Facts): Plan {
   return applyRules(facts, [findAbandoned, followSchedule, retryOrGiveUp, catchUp]);
 }
 
-/**
- * Skips a tick that is behind the cursor, or if another tick has priority. The exception is a slow callback: the latest
- * tick was reported as missed because its call hadn't come yet, and `catchUp` still allows it.
- */
-function decideCall({ record, policy, view, now }: Facts, tick: number): NewRun | Skipped {
-  const { catchUpMs = 0, graceMs = 0 } = policy.recovery ?? {};
-  const isSlowCall = view?.fired?.tick === tick && view.fired.calledAt - tick >= graceMs && now - tick < catchUpMs;
-  const isUndone = record.missed?.tick === tick && !record.runs.some((run) => run.tick === tick);
-  if (isSlowCall && isUndone && record.tick === tick && view.schedule.next(tick) > now) return { tick, attempt: 1 };
+/** Skips a tick that is behind the cursor, or if another tick has priority. */
+function decideCall({ record }: Facts, tick: number): Skipped {
   return { takenTick: record.tick >= tick ? tick : undefined };
 }
 
