@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { CronJob } from 'cron';
 import { currentTask } from 'nestjs-redis-lock/core';
+import { of, type Observable } from 'rxjs';
 import { sleep } from '../../support/link.js';
 import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
 
@@ -49,9 +50,37 @@ describe("catchUp and the job's callback", () => {
     expect([nodes.runs, nodes.problems]).toEqual([[[TICK, 1]], problems]);
   });
 
+  test.each([
+    ['runs once the lock is free', 10 * MINUTE + 3_000, [[TICK, 1]]],
+    ['is over at the next tick', HOUR + 5 * MINUTE, []],
+  ])('a reported tick whose late call finds the lock busy %s', async (_, freeAt, runs) => {
+    const slow = async (run: () => Promise<unknown>) => sleep(10 * MINUTE).then(async () => run().catch(() => {}));
+    start(slow);
+    start(slow);
+    await nodes.until(10 * MINUTE - 1_000);
+    const lock = await nodes.client().acquire('scheduler:payout', { maxHold: '2h' });
+    await nodes.until(freeAt);
+    await lock.release();
+    await nodes.until(freeAt + MINUTE);
+    expect([nodes.runs, nodes.problems[0]]).toEqual([runs, { tick: TICK }]);
+  });
+
   test('a tick that waitForCompletion holds back is caught up after the run', async () => {
     start(async (run) => run(), { workMs: HOUR + 5 * MINUTE, waitForCompletion: true });
     await nodes.until(HOUR + 6 * MINUTE);
     expect([nodes.runs.map(([tick]) => tick), nodes.problems]).toEqual([[TICK, TICK + HOUR], []]);
   });
+});
+
+test.each([
+  ['all values for a callback that calls the task', false, [1, 2, 3]],
+  ['only the last value if the job calls it', true, [3]],
+])("the run of a task's Observable keeps %s", async (_, isCallback, expected) => {
+  const values: number[] = [];
+  const run = nodes.client().guard('rows', async (): Promise<Observable<number>> => of(1, 2, 3), { job: () => job });
+  const onTick = async (): Promise<void> =>
+    void (await run.call(isCallback ? job : undefined))?.subscribe((value) => values.push(value));
+  const job: CronJob = CronJob.from({ cronTime: '0 * * * *', timeZone: 'UTC', onTick, start: true });
+  await nodes.until(1_000);
+  expect(values).toEqual(expected);
 });

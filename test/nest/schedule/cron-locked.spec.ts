@@ -126,11 +126,11 @@ describeWithRedis('@CronLocked', () => {
     expect(fixture.logs.of('error')).toEqual([]);
   });
 
-  test('rejects a direct call after the shutdown', async () => {
+  test('skips a direct call after the shutdown', async () => {
     const app = await node();
     const skipped = recordEvents(app.get(LockService), 'skipped');
     await app.close();
-    await expect(app.get(ByHand).report()).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' });
+    await expect(app.get(ByHand).report()).resolves.toBeUndefined();
     expect(skipped.filter(isReport)).toMatchObject([{ code: 'LOCK_SHUTDOWN' }]);
     expect(fixture.logs.of('error')).toEqual([]);
   });

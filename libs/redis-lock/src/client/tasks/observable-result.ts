@@ -12,17 +12,18 @@ interface Observer {
 
 /**
  * Runs a cold Observable that a task has resolved to, because no scheduler subscribes to it.
- * @returns an Observable of its last value, so that a caller who subscribes doesn't repeat the work.
+ * @param keepsAll false keeps only the last value, so that a long stream doesn't fill the memory.
+ * @returns an Observable of its values, so that a caller who subscribes doesn't repeat the work.
  */
-export async function runObservable<T>(result: T): Promise<T> {
+export async function runObservable<T>(result: T, keepsAll: boolean): Promise<T> {
   const source = result as ObservableLike;
-  let last: unknown[] = [];
+  const values: unknown[] = [];
   await new Promise<void>((complete, error) => {
-    source.subscribe({ next: (value) => (last = [value]), error, complete });
+    source.subscribe({ next: (value) => (values[keepsAll ? values.length : 0] = value), error, complete });
   });
   return source.lift({
     call(subscriber) {
-      for (const value of last) subscriber.next(value);
+      for (const value of values) subscriber.next(value);
       subscriber.complete();
     },
   }) as T;
