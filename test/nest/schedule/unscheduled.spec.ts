@@ -51,9 +51,35 @@ describeWithRedis('@CronLocked', () => {
       @CronLocked('bill')
       async helper(): Promise<void> {}
     }
-    await expect(fixture.module({ providers: [Billing] })).rejects.toThrow(
+    await expect(fixture.module({ imports: [ScheduleModule.forRoot()], providers: [Billing] })).rejects.toThrow(
       /Billing\.helper: .* Move @CronLocked to the scheduled method.*"minHold: 0"/,
     );
+  });
+
+  test.each([{}, { attempts: 2 }])('lets a script leave out the job of a task with %j', async (options) => {
+    class Billing {
+      @CronLocked('bill', options)
+      async bill(): Promise<void> {}
+    }
+    await fixture.module({ imports: [ScheduleModule.forRoot({ cronJobs: false })], providers: [Billing] });
+    expect(fixture.logs.of('warn')).toEqual([]);
+    await fixture.module({ providers: [Billing] });
+    expect(fixture.logs.of('warn')).toEqual([expect.stringMatching(/TASK_NOT_SCHEDULED.*has no @Cron/)]);
+  });
+
+  test.each(['a stub on the prototype', 'an override'])('only warns if %s hides the schedule', async (way) => {
+    class Reports {
+      @Cron('0 2 * * *')
+      @CronLocked('report')
+      async send(): Promise<void> {}
+    }
+    class Fake extends Reports {
+      override async send(): Promise<void> {}
+    }
+    if (way !== 'an override') Reports.prototype.send = async () => {};
+    const providers = [{ provide: Reports, useClass: way === 'an override' ? Fake : Reports }];
+    await fixture.module({ imports: [ScheduleModule.forRoot()], providers });
+    expect(fixture.logs.of('warn')).toEqual([expect.stringMatching(/TASK_NOT_SCHEDULED.*never run.*repeat @Cron/)]);
   });
 
   test('refuses two tasks with one name, but only warns if guard may be replacing a deleted job', async () => {

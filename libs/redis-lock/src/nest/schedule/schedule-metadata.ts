@@ -25,6 +25,9 @@ export interface MethodSchedule {
   readonly intervalMs?: number | undefined;
 }
 
+/** The descriptors that `@CronLocked` has decorated, by task. A stub or an override may hide their methods. */
+export const decoratedDescriptors = new WeakMap<object, PropertyDescriptor>();
+
 /** Reads a method's schedule from the decorators of @nestjs/schedule, whether they're above or below ours. */
 export function scheduleOf(target: object, name: PropertyKey): MethodSchedule {
   const method: unknown = Reflect.get(target, name);
