@@ -28,3 +28,21 @@ test.each([
   await advanceUntilSettled(app.close());
   expect([terms, elect.mock.calls.length]).toEqual([[electedAt], 1]);
 });
+
+test('the wait for the hooks ends with the shutdown that follows a failed one', async () => {
+  @Leader('mail')
+  class Poller {
+    onElected(): void {}
+
+    onApplicationBootstrap(): void {
+      throw new Error('The database is down');
+    }
+  }
+  const imports = [RedisLockModule.forRoot({ store: 'memory' })];
+  const module = await Test.createTestingModule({ imports, providers: [Poller] }).compile();
+  const app = module.createNestApplication({ logger: false });
+  const listeners = process.listenerCount('beforeExit');
+  await expect(app.init()).rejects.toThrow('The database is down');
+  await Promise.all([app.close(), jest.advanceTimersByTimeAsync(1_000)]);
+  expect([jest.getTimerCount(), process.listenerCount('beforeExit')]).toEqual([0, listeners]);
+});

@@ -1,0 +1,19 @@
+import { execFile } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { expect, test } from '@jest/globals';
+
+test.each([
+  ['fails', 'failed'],
+  ['awaits a leader', 'started'],
+])(
+  'an idle process whose bootstrap hook %s does not sit out the 10 s before an election',
+  async (hook, expected) => {
+    const script = fileURLToPath(new URL('idle-process.mjs', import.meta.url));
+    const { stdout } = await promisify(execFile)(process.execPath, [script, hook]);
+    const { outcome, ms } = JSON.parse(stdout) as { outcome: string; ms: number };
+    expect(outcome).toBe(expected);
+    expect(ms).toBeLessThan(10_000);
+  },
+  60_000,
+);
