@@ -4,7 +4,7 @@ import type { LockClientOptions } from 'nestjs-redis-lock';
 import type * as Library from 'nestjs-redis-lock';
 import { Lease } from '../../../libs/redis-lock/src/engine/holding/hold.js';
 import { now } from '../../../libs/redis-lock/src/shared/clock.js';
-import { newPage, slotsIn, type Slot } from '../../../libs/redis-lock/src/thread/slots.js';
+import { newPage, Slot } from '../../../libs/redis-lock/src/thread/slots.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
@@ -79,8 +79,7 @@ describeWithRedis('A watchdog whose thread cannot run', () => {
 const LEASE = { key: 'order ⚡', member: 'wéb#1', token: 1_800_000_000_000_001, share: { permits: 2, limit: 5 } };
 
 const slotOf = (): Slot => {
-  const [slot] = slotsIn(newPage(448));
-  if (!slot) throw new Error('A page has slots');
+  const slot = new Slot(newPage(448), 0);
   slot.describe(7, LEASE);
   slot.hold();
   return slot;
