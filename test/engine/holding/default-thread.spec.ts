@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
+import { Worker } from 'node:worker_threads';
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
@@ -86,6 +87,15 @@ describeWithRedisServer("By default, the watchdog's thread", () => {
     const client = await builtClient(fixture, optionsOf());
     expect(await client.run('order', async () => client.health())).toMatchObject({ status: 'up', watchdog });
     expect(fixture.warnings).toEqual([]);
+  });
+
+  test("ends with the last client, whose close() doesn't wait for that", async () => {
+    const client = await builtClient(fixture);
+    await client.run('order', () => undefined);
+    const terminate = jest.spyOn(Worker.prototype, 'terminate').mockReturnValueOnce(new Promise(() => undefined));
+    await client.close();
+    expect(terminate).toHaveBeenCalledTimes(1);
+    await (terminate.mock.contexts[0] as Worker).terminate();
   });
 
   const permission = process.allowedNodeEnvironmentFlags.has('--permission') ? 'permission' : 'experimental-permission';

@@ -89,11 +89,11 @@ export class ClientStandby implements Standby {
     );
   }
 
-  async close(): Promise<void> {
+  close(): void {
     const { joined } = this;
     this.joined = undefined;
     this.isDisabled = true;
-    await joined?.thread.leave(joined.client);
+    joined?.thread.leave(joined.client);
   }
 
   private connect({ thread, client }: Joined): void {

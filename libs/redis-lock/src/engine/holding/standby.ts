@@ -19,7 +19,7 @@ export interface Standby {
    * Signals that this thread is running. After `maxBlocked` without a heartbeat, the standby stops renewing its leases.
    */
   heartbeat(): void;
-  close(): Promise<void>;
+  close(): void;
 }
 
 /** One lease that is registered with the standby thread. */
