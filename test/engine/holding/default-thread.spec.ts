@@ -98,6 +98,32 @@ describeWithRedisServer("By default, the watchdog's thread", () => {
     await (terminate.mock.contexts[0] as Worker).terminate();
   });
 
+  test('lets the first health check resolve under fake timers', async () => {
+    const client = await builtClient(fixture);
+    await client.isLocked('order');
+    jest.useFakeTimers({ doNotFake: ['nextTick'] });
+    const health = await client.health().finally(() => jest.useRealTimers());
+    expect(health).toMatchObject({ status: 'up', watchdog: 'thread' });
+  });
+
+  test.each([
+    ['fails to load', 'throw new Error()', '10s', 'main'],
+    ['takes longer to load than the check may', 'setInterval(() => {}, 1000)', 50, 'thread'],
+  ])('is awaited by the first health check if it %s', async (_, program, timeout, watchdog) => {
+    const script = `
+      const threads = require('node:worker_threads');
+      threads.Worker = class extends threads.Worker {
+        constructor(file, options) { super(${JSON.stringify(program)}, { ...options, eval: true }); }
+      };
+      const locks = require('nestjs-redis-lock/core').createLockClient({ connection: process.argv[1], commandTimeout: '10s' });
+      locks.isLocked('order').then(() => locks.health(${JSON.stringify({ timeout })}))
+        .then(({ watchdog }) => console.log(watchdog)).then(() => locks.close());
+    `;
+    const args = ['--eval', script, fixture.url];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname });
+    expect(stdout.trim().split('\n').at(-1)).toBe(watchdog);
+  });
+
   const permission = process.allowedNodeEnvironmentFlags.has('--permission') ? 'permission' : 'experimental-permission';
   const network = process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['--allow-net'] : [];
 

@@ -66,6 +66,18 @@ export class ClientStandby implements Standby {
     }
   }
 
+  async startWithin(timeoutMs: number): Promise<void> {
+    this.start();
+    const starting = this.joined?.thread.starting;
+    if (!starting) return;
+    let timer: NodeJS.Timeout | undefined;
+    await new Promise<void>((resolve) => {
+      timer = time.setTimeout(resolve, timeoutMs);
+      void starting.then(resolve);
+    });
+    time.clearTimeout(timer);
+  }
+
   watch(lease: WatchedLease, leaseMs: number, at: Moment): StandbyLease | undefined {
     const { joined } = this;
     if (!joined) return undefined;

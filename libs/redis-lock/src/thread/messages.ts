@@ -23,6 +23,9 @@ export interface ServerRef {
   readonly node: number;
 }
 
+/** The messages from the standby thread. */
+export type OwnerMessage = ServerRef | 'started';
+
 /** The messages to the standby thread. Everything else is in shared memory. */
 export type ThreadMessage =
   | { readonly opened: number; readonly source: ClientSource; readonly secrets: (Secret | undefined)[] }

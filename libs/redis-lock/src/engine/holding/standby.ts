@@ -13,6 +13,8 @@ export interface Standby {
   readonly isAvailable: boolean;
   /** Starts the thread without waiting for it. Call this while an acquire command is in flight. */
   start(): void;
+  /** Starts the thread, and resolves once it runs or has failed, or after `timeoutMs`. Never rejects. */
+  startWithin(timeoutMs: number): Promise<void>;
   /** Registers a lease of this length that was acquired at `at`. Returns undefined if that isn't possible. */
   watch(lease: WatchedLease, leaseMs: number, at: Moment): StandbyLease | undefined;
   /**
