@@ -124,6 +124,13 @@ describeWithRedisServer("By default, the watchdog's thread", () => {
     expect(stdout.trim().split('\n').at(-1)).toBe(watchdog);
   });
 
+  // Whether the default fits under a given `ulimit -v` depends on the system and on Node's version.
+  test("reserves little address space for its code, because the process dies if it can't", async () => {
+    const postMessage = jest.spyOn(Worker.prototype, 'postMessage');
+    await (await builtClient(fixture)).health();
+    expect((postMessage.mock.contexts[0] as Worker).resourceLimits).toMatchObject({ codeRangeSizeMb: 16 });
+  });
+
   const permission = process.allowedNodeEnvironmentFlags.has('--permission') ? 'permission' : 'experimental-permission';
   const network = process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['--allow-net'] : [];
 
