@@ -4,7 +4,7 @@ import { checkFeature, type Masters } from '../../libs/redis-lock/src/cli/confor
 import { FEATURES } from '../../libs/redis-lock/src/cli/conformance/features/index.js';
 import { readProtocol } from '../../libs/redis-lock/src/cli/conformance/published-scripts.js';
 import { Server } from '../../libs/redis-lock/src/cli/doctor/server.js';
-import { slotOf } from '../../libs/redis-lock/src/store/redis/connection/hash-slots.js';
+import { slotOf } from '../../libs/redis-lock/src/store/redis/cluster/hash-slots.js';
 import { describeWithRedis, redisOptions, uniquePrefix } from '../support/redis.js';
 import { FAULTS, onBrokenServer } from './support/faults.js';
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll } from '@jest/globals';
 import { physicalKey } from '../../libs/redis-lock/src/store/redis/physical-key.js';
-import { slotOf } from '../../libs/redis-lock/src/store/redis/connection/hash-slots.js';
+import { slotOf } from '../../libs/redis-lock/src/store/redis/cluster/hash-slots.js';
 import { until } from '../../scripts/lib/until.mjs';
 import { ask } from '../../scripts/lib/topologies/ask.mjs';
 import { startCluster } from '../../scripts/lib/topologies/index.mjs';

@@ -3,9 +3,9 @@ import type { LockWarningActions } from './shared/warning-option.js';
 import type { LockTelemetry } from './shared/telemetry.js';
 import type { LockClientDefaults } from './client/options/lock-options.js';
 import type { DefaultsOrText } from './client/options/defaults-or-text.js';
-import type { ConnectionOrText } from './store/redis/ioredis/connection-from-env.js';
+import type { ConnectionOrText } from './store/redis/options/connection-from-env.js';
 import type { LockStore } from './store/lock-store.js';
-import type { RedisCredentialsProvider } from './store/redis/ioredis/credentials.js';
+import type { RedisCredentialsProvider } from './store/redis/login/credentials.js';
 import type { RedisConnectionSource } from './store/redis/ioredis/open-connection.js';
 
 /**

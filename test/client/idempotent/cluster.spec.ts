@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { partOf, physicalKey } from '../../../libs/redis-lock/src/store/redis/physical-key.js';
-import { slotOf } from '../../../libs/redis-lock/src/store/redis/connection/hash-slots.js';
+import { slotOf } from '../../../libs/redis-lock/src/store/redis/cluster/hash-slots.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';

@@ -7,7 +7,7 @@ import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
-import { slotOf } from '../../../libs/redis-lock/src/store/redis/connection/hash-slots.js';
+import { slotOf } from '../../../libs/redis-lock/src/store/redis/cluster/hash-slots.js';
 
 const SHARDED = PROFILES['a sharded endpoint'];
 const SERVERLESS = PROFILES['ElastiCache Serverless'];

@@ -1,6 +1,6 @@
 import type { ClientSettings } from '../engine/model/settings.js';
-import type { RedisCredentialsProvider } from '../store/redis/ioredis/credentials.js';
-import { tlsOptionsIn, toCloneableSource } from '../store/redis/ioredis/cloneable-source.js';
+import type { RedisCredentialsProvider } from '../store/redis/login/credentials.js';
+import { tlsOptionsIn, toCloneableSource } from '../store/redis/options/cloneable-source.js';
 import { isReplaced } from '../store/redis/ioredis/is-mock.js';
 import type { RedisConnectionSource } from '../store/redis/ioredis/open-connection.js';
 import type { ClientSource } from './messages.js';

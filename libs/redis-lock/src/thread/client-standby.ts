@@ -3,7 +3,7 @@ import { LINGER_MS } from '../shared/deadlines.js';
 import type { Notices } from '../shared/warnings.js';
 import { time } from '../shared/time.js';
 import type { Standby, StandbyLease, WatchedLease } from '../engine/holding/standby.js';
-import type { Login } from '../store/redis/ioredis/login.js';
+import type { Login } from '../store/redis/login/login.js';
 import { CHECK_MS, type ClientSource } from './messages.js';
 import { FIELD, type Slot } from './slots.js';
 import { StandbyThread } from './standby-thread.js';

@@ -1,4 +1,4 @@
-import type { Secret } from '../store/redis/ioredis/login.js';
+import type { Secret } from '../store/redis/login/login.js';
 import type { RedisConnectionSource } from '../store/redis/ioredis/open-connection.js';
 import type { Page } from './slots.js';
 

@@ -1,5 +1,5 @@
 import type { LockStore } from '../store/lock-store.js';
-import { Login, type Secret } from '../store/redis/ioredis/login.js';
+import { Login, type Secret } from '../store/redis/login/login.js';
 import { RedisLockStore } from '../store/redis/redis.store.js';
 import { RedlockLockStore } from '../store/redlock/redlock.store.js';
 import type { ClientSource } from './messages.js';

@@ -1,6 +1,6 @@
 import { parentPort } from 'node:worker_threads';
 import type { LockStore } from '../store/lock-store.js';
-import type { Secret } from '../store/redis/ioredis/login.js';
+import type { Secret } from '../store/redis/login/login.js';
 import type { ClientSource, ServerRef } from './messages.js';
 
 /** A client as the standby thread sees it. The owner is the thread that holds the locks. */

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { expect, jest, test } from '@jest/globals';
 import type { Redis, RedisOptions } from 'ioredis';
 import { openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
-import { SENTINEL_DOWN } from '../../../../libs/redis-lock/src/store/redis/ioredis/sentinel-errors.js';
+import { SENTINEL_DOWN } from '../../../../libs/redis-lock/src/store/redis/sentinel/sentinel-errors.js';
 import { askPatiently } from '../../../../scripts/lib/topologies/ask.mjs';
 import { startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';

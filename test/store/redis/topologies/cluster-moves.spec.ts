@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { Cluster, Redis } from 'ioredis';
 import type { LockHandle } from 'nestjs-redis-lock';
-import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/connection/cluster-connection.js';
+import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/cluster/cluster-connection.js';
 import { physicalKey } from '../../../../libs/redis-lock/src/store/redis/physical-key.js';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { renewScript } from '../../../../libs/redis-lock/src/store/redis/scripts/renew.js';

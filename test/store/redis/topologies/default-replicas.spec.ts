@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { CronTime } from 'cron';
 import type { LockClient, LockOptions } from 'nestjs-redis-lock/core';
-import { slotOf } from '../../../../libs/redis-lock/src/store/redis/connection/hash-slots.js';
+import { slotOf } from '../../../../libs/redis-lock/src/store/redis/cluster/hash-slots.js';
 import { Network } from '../../../../scripts/lib/network.mjs';
 import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
 import { Service } from '../../../../scripts/lib/service-profiles.mjs';

@@ -1,4 +1,4 @@
-import { clusterTls } from '../../store/redis/ioredis/cluster-tls.js';
+import { clusterTls } from '../../store/redis/cluster/cluster-tls.js';
 import type { Target } from '../connection/target.js';
 import type { Setup } from './check.js';
 import { readSlots } from './cluster-slots.js';

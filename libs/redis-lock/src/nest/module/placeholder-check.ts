@@ -6,7 +6,7 @@ import { HANDLER_ROOTS } from '../handlers/request-key.js';
 import { routeArgumentsOf } from '../http/route-arguments.js';
 import type { DecoratedMethod } from '../locked/decorated-method.js';
 import { prototypesFrom } from '../locked/method-lock-registry.js';
-import { parametersOf } from '../locked/parse-parameters.js';
+import { parametersOf } from '../locked/parameters/parse-parameters.js';
 import { writtenTemplatesOf } from '../locked/template-registry.js';
 import { PATH_METADATA } from '@nestjs/common/constants.js';
 

@@ -2,7 +2,7 @@ import type { LockProblem } from '../../shared/health.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { withTimeout } from '../../shared/timeout.js';
 import type { GrantInbox, HealthStore, PingReply } from '../lock-store.js';
-import { ConnectedReplicas, type Ack } from './connection/connected-replicas.js';
+import { ConnectedReplicas, type Ack } from './replicas/connected-replicas.js';
 import { slowestRoundTrip, pollUntil } from './connection/ping.js';
 import type { LockServer, RedisConnection } from './connection/redis-connection.js';
 import type { Servers } from './connection/servers.js';

@@ -1,4 +1,4 @@
-import { ENOUGH_REPLICAS } from '../../../store/redis/connection/default-replicas.js';
+import { ENOUGH_REPLICAS } from '../../../store/redis/replicas/default-replicas.js';
 import { refusesWait } from '../../../store/redis/errors/redis-errors.js';
 import { ignoresMinReplicas, parseReplicas, type Replica } from '../../../store/redis/server/server-info.js';
 import { count, fail, pass, warn, type Check } from '../check.js';

@@ -1,4 +1,4 @@
-import { slotOf, tagOf } from '../connection/hash-slots.js';
+import { slotOf, tagOf } from '../cluster/hash-slots.js';
 import type { Script } from '../scripts/script.js';
 import type { Capabilities } from './capabilities.js';
 

@@ -1,6 +1,6 @@
 import { time } from '../../../shared/time.js';
-import { parseRedirection } from '../connection/redirection.js';
-import { tagOf } from '../connection/hash-slots.js';
+import { parseRedirection } from '../cluster/redirection.js';
+import { tagOf } from '../cluster/hash-slots.js';
 import { isCrossSlot, isRefusal } from '../errors/redis-errors.js';
 import { inboxPrefix, scratchKey, tokenCounterKey } from '../physical-key.js';
 import { HIGHEST_TOKEN } from '../scripts/fragments/tokens.js';

@@ -2,7 +2,7 @@ import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { pingScript } from '../scripts/ping.js';
 import { TIMEOUT_FRACTION } from '../server/server-link.js';
-import { parseRedirection } from './redirection.js';
+import { parseRedirection } from '../cluster/redirection.js';
 import { time } from '../../../shared/time.js';
 
 /** See `RedisConnection`. */

@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis';
 import type { Notices } from '../../../shared/warnings.js';
 import { runInBackground } from '../../../shared/async-context.js';
 import { withRemedy } from '../errors/redis-errors.js';
-import { RefusalProbe } from '../errors/refusal-probe.js';
+import { RefusalProbe } from './refusal-probe.js';
 import { explainProtocolError } from '../errors/protocol-errors.js';
 
 export interface OutageOptions {

@@ -1,5 +1,5 @@
 import type { ProbeTarget } from '../capabilities/capabilities.js';
-import { tagOf } from '../connection/hash-slots.js';
+import { tagOf } from '../cluster/hash-slots.js';
 import { scratchKey } from '../physical-key.js';
 import { findOutdatedVersion } from './server-info.js';
 
