@@ -50,7 +50,7 @@ export default {
   coverageReporters: ['text-summary', 'lcov'],
   testSequencer: here('scripts/test/longest-first.cjs'),
   projects: [
-    { ...common, displayName: 'parallel', testMatch: ['**/!(*.serial).spec.ts', '!**/contract/versions.spec.ts'] },
+    { ...common, displayName: 'parallel', testMatch: ['**/!(*.serial).spec.ts', '!**/contract/versions.long.spec.ts'] },
     ...SERVER_VERSIONS.map((version) => ({
       ...common,
       displayName: version,

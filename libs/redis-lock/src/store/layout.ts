@@ -10,7 +10,7 @@ export { COOLDOWN_HOLDER } from '../shared/holder-messages.js';
  * The version of the protocol in docs/protocol.md: the names of keys, the fields and numbers that the scripts write,
  * members, and inbox messages. Clients with the same protocol exclude each other, whatever version of the library they
  * run. A change that other scripts of this protocol don't understand raises it, and can't ship in a minor
- * version. See test/releases/scripts.spec.ts.
+ * version. See test/releases/scripts.long.spec.ts.
  */
 export const PROTOCOL_VERSION = 1;
 
