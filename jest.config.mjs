@@ -1,8 +1,8 @@
 // Run it as `npm test` does: native ESM needs Node's --experimental-vm-modules.
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { SERVER_VERSIONS } from './scripts/lib/server-versions.mjs';
-import { SWC_OPTIONS } from './scripts/lib/swc-options.mjs';
+import { SERVER_VERSIONS } from './testkit/servers/server-versions.mjs';
+import { SWC_OPTIONS } from './testkit/swc-options.mjs';
 import { specsOn } from './scripts/test/long-specs.mjs';
 
 const here = (/** @type {string} */ path) => fileURLToPath(new URL(path, import.meta.url));
@@ -26,7 +26,7 @@ const common = {
     '^(\\.{1,2}/.*)\\.js$': '$1',
     '^nestjs-redis-lock$': here('libs/redis-lock/src/index.ts'),
     '^nestjs-redis-lock/(\\w+)$': here('libs/redis-lock/src/$1/index.ts'),
-    // A spec that needs both versions imports `ioredis5` and `ioredis6`. See scripts/lib/switch-ioredis.mjs.
+    // A spec that needs both versions imports `ioredis5` and `ioredis6`. See testkit/switch-ioredis.mjs.
     '^ioredis6$': ['node_modules/ioredis6', 'node_modules/ioredis'].map(here),
     // Fastify's packages require these as ES modules, which Jest can't do before Node 24.9. Express has older versions.
     '^(path-to-regexp|content-disposition|cookie)$': `${here('node_modules')}/$1`,

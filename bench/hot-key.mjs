@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // One hot key on three nodes: the same route with this library and with the peers. See README.md.
 import { parseArgs } from 'node:util';
-import { Cleanup, cleanUpOnSignals } from '../scripts/lib/cleanup.mjs';
+import { Cleanup, cleanUpOnSignals } from '../testkit/cleanup.mjs';
 import { setUp } from './lib/setup.mjs';
 
 const cleanup = new Cleanup();

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CronJob } from 'cron';
 import { Redis } from 'ioredis';
 import { createLockClient } from 'nestjs-redis-lock';
-import { startRedis } from '../scripts/lib/servers.mjs';
+import { startRedis } from '../testkit/servers/index.mjs';
 
 const TASKS = 1_000;
 const QUIET_S = 10;

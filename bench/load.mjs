@@ -7,7 +7,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { npm, root } from '../scripts/lib/run.mjs';
+import { npm, root } from '../testkit/run.mjs';
 import { median } from './lib/numbers.mjs';
 
 const { values } = parseArgs({

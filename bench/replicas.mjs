@@ -3,10 +3,10 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as own from 'nestjs-redis-lock/core';
-import { startRedis } from '../scripts/lib/servers.mjs';
-import { ask } from '../scripts/lib/topologies/ask.mjs';
-import { diskless, startNodes, stopAll } from '../scripts/lib/topologies/nodes.mjs';
-import { until } from '../scripts/lib/until.mjs';
+import { startRedis } from '../testkit/servers/index.mjs';
+import { ask } from '../testkit/topologies/ask.mjs';
+import { diskless, startNodes, stopAll } from '../testkit/topologies/nodes.mjs';
+import { until } from '../testkit/until.mjs';
 
 const ROUNDS = 9;
 const ROUND_MS = 500;

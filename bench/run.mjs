@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 // This library, the floor and the peers on one private Redis, in one run. See README.md; `--json`: one object as the
 // last line.
-import { Cleanup, cleanUpOnSignals } from '../scripts/lib/cleanup.mjs';
-import { startRedis } from '../scripts/lib/servers.mjs';
+import { Cleanup, cleanUpOnSignals } from '../testkit/cleanup.mjs';
+import { startRedis } from '../testkit/servers/index.mjs';
 import { readOptions } from './lib/options.mjs';
 import { localBuild, setUp } from './lib/setup.mjs';
 import { stopChildren } from './lib/start-child.mjs';

@@ -4,7 +4,7 @@ import 'reflect-metadata';
 import { NestFactory } from '@nestjs/core';
 import { holdLocksUntilCommit, LockService, RedisLockModule } from 'nestjs-redis-lock';
 import { DataSource, EntitySchema } from 'typeorm';
-import { startMariadb } from '../scripts/lib/servers.mjs';
+import { startMariadb } from '../testkit/servers/index.mjs';
 import { median } from './lib/numbers.mjs';
 
 const ROUNDS = 201;

@@ -2,8 +2,8 @@
 // starts a private Redis, and compares fresh processes in pairs: the defaults, against `watchdog: 'main'` in this
 // checkout or in another built one.
 import { execFileSync } from 'node:child_process';
-import { root } from '../scripts/lib/run.mjs';
-import { startRedis } from '../scripts/lib/servers.mjs';
+import { root } from '../testkit/run.mjs';
+import { startRedis } from '../testkit/servers/index.mjs';
 
 const START = `
   import { setTimeout as sleep } from 'node:timers/promises';

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { RedlockMutex } from 'redis-semaphore';
-import { startNodes } from '../../scripts/lib/topologies/index.mjs';
+import { startNodes } from '../../testkit/topologies/index.mjs';
 import { importLibrary } from './own.mjs';
 import { ttlMs } from './ttl.mjs';
 

@@ -1,4 +1,4 @@
-import { textTable } from '../../scripts/lib/table.mjs';
+import { textTable } from '../../testkit/table.mjs';
 import { median } from '../lib/numbers.mjs';
 import { guards } from './run.mjs';
 

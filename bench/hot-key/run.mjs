@@ -1,13 +1,13 @@
 import { fileURLToPath } from 'node:url';
-import { Child } from '../../scripts/lib/child.mjs';
-import { Progress } from '../../scripts/lib/progress.mjs';
-import { startMariadb, startRedis } from '../../scripts/lib/servers.mjs';
+import { Child } from '../../testkit/child.mjs';
+import { Progress } from '../../testkit/progress.mjs';
+import { startMariadb, startRedis } from '../../testkit/servers/index.mjs';
 import { waitsOf } from '../lib/numbers.mjs';
 import { handOversIn } from './hand-overs.mjs';
 import { Load } from './load.mjs';
 import { Sales } from './sales.mjs';
 
-/** @typedef {import('../../scripts/lib/cleanup.mjs').Cleanup} Cleanup */
+/** @typedef {import('../../testkit/cleanup.mjs').Cleanup} Cleanup */
 
 const NODES = 3;
 const node = fileURLToPath(new URL('node.mjs', import.meta.url));

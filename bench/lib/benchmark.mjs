@@ -1,4 +1,4 @@
-import { Progress } from '../../scripts/lib/progress.mjs';
+import { Progress } from '../../testkit/progress.mjs';
 import { competitors as all } from '../competitors/index.mjs';
 import { currentOf } from '../competitors/own.mjs';
 import { calibration } from '../workloads/calibration.mjs';

@@ -1,4 +1,4 @@
-import { textTable } from '../../scripts/lib/table.mjs';
+import { textTable } from '../../testkit/table.mjs';
 import { workloads } from '../workloads/index.mjs';
 import { cellsOf, usualColumns } from './table.mjs';
 

@@ -1,7 +1,7 @@
 import { cpSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { npm, run } from '../../scripts/lib/run.mjs';
-import { findRedisServer } from '../../scripts/lib/servers.mjs';
+import { npm, run } from '../../testkit/run.mjs';
+import { findRedisServer } from '../../testkit/servers/index.mjs';
 import { bench, root } from './options.mjs';
 import { setUpLibrary } from '../../scripts/setup/build.mjs';
 
@@ -27,7 +27,7 @@ export async function setUp({ ownLib }) {
  * find its own Nest and ioredis, or none.
  *
  * @param {string} folder
- * @param {import('../../scripts/lib/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  */
 export function localBuild(folder, cleanup) {
   if (folder === root) return root;

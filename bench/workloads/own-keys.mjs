@@ -1,4 +1,4 @@
-import { startCluster } from '../../scripts/lib/topologies/index.mjs';
+import { startCluster } from '../../testkit/topologies/index.mjs';
 import { Callers } from '../lib/callers.mjs';
 import { measure } from '../lib/measure.mjs';
 import { waitsOf } from '../lib/numbers.mjs';

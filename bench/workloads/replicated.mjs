@@ -1,7 +1,7 @@
-import { startRedis } from '../../scripts/lib/servers.mjs';
-import { isInSync } from '../../scripts/lib/topologies/ask.mjs';
-import { diskless } from '../../scripts/lib/topologies/nodes.mjs';
-import { until } from '../../scripts/lib/until.mjs';
+import { startRedis } from '../../testkit/servers/index.mjs';
+import { isInSync } from '../../testkit/topologies/ask.mjs';
+import { diskless } from '../../testkit/topologies/nodes.mjs';
+import { until } from '../../testkit/until.mjs';
 import { DELAY_MS, startSlowLink } from '../lib/slow-link.mjs';
 import { behindProxy } from './distant.mjs';
 import { columns } from './nodes.mjs';

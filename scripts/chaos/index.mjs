@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Processes contend for locks while servers and processes fail. A seed picks the faults. See docs/how-it-is-tested.md.
-import { runCommand } from '../lib/campaign/command.mjs';
-import { switchIoredis } from '../lib/switch-ioredis.mjs';
+import { runCommand } from '../../testkit/campaign/command.mjs';
+import { switchIoredis } from '../../testkit/switch-ioredis.mjs';
 import { figuresOf } from './report.mjs';
 import { readOptions, USAGE } from './options.mjs';
 import { run } from './run.mjs';

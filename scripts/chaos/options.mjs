@@ -1,4 +1,4 @@
-import { oneOf, readCampaign } from '../lib/campaign/options.mjs';
+import { oneOf, readCampaign } from '../../testkit/campaign/options.mjs';
 
 export const TOPOLOGIES = /** @type {const} */ (['single', 'sentinel', 'cluster', 'redlock']);
 

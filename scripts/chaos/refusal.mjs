@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { Redis } from 'ioredis';
-import { refuseWrites } from '../lib/campaign/refusals.mjs';
-import { until } from '../lib/until.mjs';
+import { refuseWrites } from '../../testkit/campaign/refusals.mjs';
+import { until } from '../../testkit/until.mjs';
 
 /** How long to wait for an expected event on a busy machine, in ms. */
 const PATIENCE_MS = 15_000;
@@ -15,7 +15,7 @@ const ttl = 8 * PATIENCE_MS;
  * The payment and the task use a separate client, because the workers' leases are too short to outlast the refusal.
  *
  * @param {Pick<import('./topologies.mjs').Servers, 'options' | 'nodes'>} servers
- * @param {import('../lib/campaign/refusals.mjs').Refusal} refusal
+ * @param {import('../../testkit/campaign/refusals.mjs').Refusal} refusal
  * @param {string} [library] the path of another copy of the library
  * @returns {Promise<string[]>} the broken rules
  */

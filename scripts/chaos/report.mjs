@@ -1,7 +1,7 @@
-import { faultsInjected, zero } from '../lib/campaign/figures.mjs';
-import { checkHistory } from '../lib/history/history.mjs';
+import { faultsInjected, zero } from '../../testkit/campaign/figures.mjs';
+import { checkHistory } from '../../testkit/history/history.mjs';
 
-/** @typedef {import('../lib/history/critical-section.mjs').HoldRecord} HoldRecord */
+/** @typedef {import('../../testkit/history/critical-section.mjs').HoldRecord} HoldRecord */
 
 /**
  * The results of a run.
@@ -32,7 +32,7 @@ const LONGEST_BETWEEN_FAULTS_MS = 5_000;
  * The nine figures of a run.
  *
  * @param {Run} run
- * @returns {import('../lib/campaign/figures.mjs').Figure[]}
+ * @returns {import('../../testkit/campaign/figures.mjs').Figure[]}
  */
 export function figuresOf({ holds, counters, faults, ms, asked, mishandled, leftovers, crashes }) {
   const violations = checkHistory(holds, counters);

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inject } from '../lib/campaign/inject.mjs';
-import { clock } from '../lib/history/critical-section.mjs';
-import { FencedCounter } from '../lib/history/fenced-counter.mjs';
-import { startRedis } from '../lib/servers.mjs';
-import { ask } from '../lib/topologies/ask.mjs';
+import { inject } from '../../testkit/campaign/inject.mjs';
+import { clock } from '../../testkit/history/critical-section.mjs';
+import { FencedCounter } from '../../testkit/history/fenced-counter.mjs';
+import { startRedis } from '../../testkit/servers/index.mjs';
+import { ask } from '../../testkit/topologies/ask.mjs';
 import { natBefore, rotatingUser } from './access.mjs';
 import { LEASES_MS, LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.mjs';
 import { refuseDuringWork } from './refusal.mjs';
@@ -30,7 +30,7 @@ const ENDS_BY_ITSELF_MS = 20_000;
  * Lets processes contend for locks while faults are injected, one after another.
  *
  * @param {Pick<ReturnType<typeof import('./options.mjs').readOptions>, 'ms' | 'topology' | 'seed'>} options
- * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  * @param {{ library?: string, said?: (line: string) => void }} [more] `library` is the path of another copy of the
  *   library
  * @returns {Promise<import('./report.mjs').Run>}
@@ -66,7 +66,7 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
   /** @type {string[]} */
   const mishandled = [];
   let refusedMs = 0;
-  /** @type {Record<string, import('../lib/campaign/inject.mjs').Fault>} */
+  /** @type {Record<string, import('../../testkit/campaign/inject.mjs').Fault>} */
   const faults = {
     ...servers.faults,
     'connections forgotten': nat.forget,

@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { REFUSALS } from '../lib/campaign/refusals.mjs';
-import { findFaketime, startRedis } from '../lib/servers.mjs';
-import { ask, isInSync } from '../lib/topologies/ask.mjs';
-import { startCluster, startSentinelGroup } from '../lib/topologies/index.mjs';
-import { stopAll, together } from '../lib/topologies/nodes.mjs';
-import { until } from '../lib/until.mjs';
+import { REFUSALS } from '../../testkit/campaign/refusals.mjs';
+import { findFaketime, startRedis } from '../../testkit/servers/index.mjs';
+import { ask, isInSync } from '../../testkit/topologies/ask.mjs';
+import { startCluster, startSentinelGroup } from '../../testkit/topologies/index.mjs';
+import { stopAll, together } from '../../testkit/topologies/nodes.mjs';
+import { until } from '../../testkit/until.mjs';
 import { LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.mjs';
 
-/** @typedef {import('../lib/redis-server.mjs').RedisServer} RedisServer */
+/** @typedef {import('../../testkit/servers/redis-server.mjs').RedisServer} RedisServer */
 
-/** @typedef {import('../lib/campaign/inject.mjs').Fault} Fault its promise settles when the fault is over */
+/** @typedef {import('../../testkit/campaign/inject.mjs').Fault} Fault its promise settles when the fault is over */
 
 /**
  * @typedef {object} Servers
@@ -18,7 +18,7 @@ import { LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.mjs';
  *   through a NAT
  * @property {readonly RedisServer[]} nodes all servers that may store locks
  * @property {Record<string, Fault>} faults
- * @property {readonly import('../lib/campaign/refusals.mjs').Refusal[]} refusals the refusals that cause no failover
+ * @property {readonly import('../../testkit/campaign/refusals.mjs').Refusal[]} refusals the refusals that cause no failover
  * @property {boolean} shares whether the topology supports semaphores and read/write locks
  * @property {() => Promise<void>} stop
  */

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { clock } from '../lib/history/critical-section.mjs';
-import { holdsOf } from '../lib/history/history.mjs';
-import { Janitor } from '../lib/janitor.mjs';
+import { clock } from '../../testkit/history/critical-section.mjs';
+import { holdsOf } from '../../testkit/history/history.mjs';
+import { Janitor } from '../../testkit/janitor.mjs';
 
-const SCRIPT = fileURLToPath(new URL('../lib/history/worker.mjs', import.meta.url));
+const SCRIPT = fileURLToPath(new URL('../../testkit/history/worker.mjs', import.meta.url));
 
 /** How long a process may take to exit, and all processes to acquire a lock on a busy machine, in ms. */
 const ENDS_WITHIN_MS = 30_000;

@@ -4,7 +4,7 @@
 import { copyFileSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { npm, run } from '../lib/run.mjs';
+import { npm, run } from '../../testkit/run.mjs';
 
 // The real path, because macOS's temporary folder is behind a link, and npm records the tarball's relative path.
 const app = realpathSync(mkdtempSync(join(tmpdir(), 'redis-lock app-')));

@@ -9,7 +9,7 @@ const answerMs = 200;
  *
  * @param {import('./sale.mjs').Where} where
  * @param {import('./servers.mjs').Server} redis
- * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  * @param {number} [awayMs] how long a killed node stays down
  * @returns {Record<string, import('./control.mjs').Action>}
  */

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Clicks, pathOf } from '../lib/sale/clicks.mjs';
+import { Clicks, pathOf } from '../../testkit/sale/clicks.mjs';
 import { newSale } from './sale.mjs';
 
 const stock = 2_000;
@@ -12,9 +12,9 @@ const patience = 1_000;
 /**
  * Runs a sale that lasts long enough to watch it and to kill a node or Redis.
  *
- * @param {import('../lib/sale/clicks.mjs').Route} route
+ * @param {import('../../testkit/sale/clicks.mjs').Route} route
  * @param {import('./sale.mjs').Where} where
- * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  */
 export async function burst(route, where, cleanup) {
   const path = pathOf(route, await newSale(where, stock));

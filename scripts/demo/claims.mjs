@@ -1,10 +1,10 @@
-import { routes } from '../lib/sale/clicks.mjs';
+import { routes } from '../../testkit/sale/clicks.mjs';
 import { watchedSeconds } from './cron.mjs';
 import { sale } from './sale.mjs';
 
 const expectedAnswers = ['201', '202', '400', '429'];
 
-/** @typedef {import('../lib/sale/clicks.mjs').Route} Route */
+/** @typedef {import('../../testkit/sale/clicks.mjs').Route} Route */
 
 /**
  * @typedef {object} Results what --json prints

@@ -18,7 +18,7 @@ export class Control {
   /** The actions, keyed by the names that the page uses. @type {Record<string, Action>} */
   actions = {};
 
-  /** @param {import('../lib/cleanup.mjs').Cleanup} cleanup @returns {Promise<string>} the server's URL */
+  /** @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup @returns {Promise<string>} the server's URL */
   async listen(cleanup) {
     this.#server.listen(0, '127.0.0.1');
     await once(this.#server, 'listening');

@@ -1,9 +1,9 @@
-import { routes } from '../lib/sale/clicks.mjs';
-import { textTable } from '../lib/table.mjs';
+import { routes } from '../../testkit/sale/clicks.mjs';
+import { textTable } from '../../testkit/table.mjs';
 import { sale } from './sale.mjs';
 import { rounds, speedSale } from './speed.mjs';
 
-/** The routes' display names. @type {Record<import('../lib/sale/clicks.mjs').Route, string>} */
+/** The routes' display names. @type {Record<import('../../testkit/sale/clicks.mjs').Route, string>} */
 export const routeNames = {
   'in-process': 'mutex per process',
   simple: '@Locked, not renewed',

@@ -2,12 +2,12 @@
 // Runs a flash sale on three nodes, a scheduled job and a crash, then prints a summary. `--json` prints the figures as
 // the last line. `--open` keeps the pages, nodes and servers up until Ctrl-C, and enables the sale page's buttons.
 import open from 'open';
-import { Cleanup, cleanUpOnSignals } from '../lib/cleanup.mjs';
-import { GivenServerError } from '../lib/given-servers.mjs';
-import { Progress } from '../lib/progress.mjs';
-import { routes } from '../lib/sale/clicks.mjs';
-import { createDatabase } from '../lib/sale/database.mjs';
-import { Nodes } from '../lib/sale/nodes.mjs';
+import { Cleanup, cleanUpOnSignals } from '../../testkit/cleanup.mjs';
+import { GivenServerError } from '../../testkit/servers/given-servers.mjs';
+import { Progress } from '../../testkit/progress.mjs';
+import { routes } from '../../testkit/sale/clicks.mjs';
+import { createDatabase } from '../../testkit/sale/database.mjs';
+import { Nodes } from '../../testkit/sale/nodes.mjs';
 import { actions } from './actions.mjs';
 import { brokenClaims } from './claims.mjs';
 import { Control } from './control.mjs';
@@ -42,10 +42,10 @@ async function step(label, work) {
  *
  * @template T
  * @param {string} label
- * @param {(route: import('../lib/sale/clicks.mjs').Route) => Promise<T>} work
+ * @param {(route: import('../../testkit/sale/clicks.mjs').Route) => Promise<T>} work
  */
 async function byEachRoute(label, work) {
-  const results = /** @type {Record<import('../lib/sale/clicks.mjs').Route, T>} */ ({});
+  const results = /** @type {Record<import('../../testkit/sale/clicks.mjs').Route, T>} */ ({});
   for (const route of routes) results[route] = await step(`${label}: ${routeNames[route]}`, () => work(route));
   return results;
 }

@@ -1,16 +1,16 @@
-import { Clicks, pathOf } from '../lib/sale/clicks.mjs';
-import { until } from '../lib/until.mjs';
+import { Clicks, pathOf } from '../../testkit/sale/clicks.mjs';
+import { until } from '../../testkit/until.mjs';
 import { connectionsPerNode, rush } from './crowd.mjs';
 
 /** Each user clicks once on each of three nodes. */
 export const sale = { stock: 100, users: 300, clicks: 3 };
 
-/** @typedef {import('../lib/sale/clicks.mjs').Route} Route */
+/** @typedef {import('../../testkit/sale/clicks.mjs').Route} Route */
 
 /**
  * @typedef {object} Where
- * @property {import('../lib/sale/nodes.mjs').Nodes} nodes
- * @property {import('../lib/sale/database.mjs').Database} database
+ * @property {import('../../testkit/sale/nodes.mjs').Nodes} nodes
+ * @property {import('../../testkit/sale/database.mjs').Database} database
  */
 
 /**

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { checkGivenServers, deleteKeys } from '../lib/given-servers.mjs';
-import { createDatabase } from '../lib/sale/database.mjs';
-import { startMariadb, startRedis } from '../lib/servers.mjs';
+import { checkGivenServers, deleteKeys } from '../../testkit/servers/given-servers.mjs';
+import { createDatabase } from '../../testkit/sale/database.mjs';
+import { startMariadb, startRedis } from '../../testkit/servers/index.mjs';
 
 /** @typedef {Awaited<ReturnType<typeof startServers>>} Servers */
 /** @typedef {{ url: string, restart?: () => Promise<void> }} Server only a private server may be restarted */
@@ -12,7 +12,7 @@ const durable = ['--appendonly', 'yes', '--appendfsync', 'always'];
 /**
  * Starts private servers, or uses those at REDIS_URL and DATABASE_URL.
  *
- * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  * @param {(line: string) => void} tell
  * @returns {Promise<{ redis: Server, database: Server, name: string }>}
  */
@@ -30,8 +30,8 @@ export async function startServers(cleanup, tell) {
 }
 
 /**
- * @param {Promise<import('../lib/server-process.mjs').ServerProcess & { url: string }>} starting
- * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
+ * @param {Promise<import('../../testkit/servers/server-process.mjs').ServerProcess & { url: string }>} starting
+ * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  * @returns {Promise<Server>}
  */
 async function privateServer(starting, cleanup) {

@@ -1,8 +1,8 @@
-import { Clicks, routes } from '../lib/sale/clicks.mjs';
+import { Clicks, routes } from '../../testkit/sale/clicks.mjs';
 import { connectionsPerNode } from './crowd.mjs';
 import { sell } from './sale.mjs';
 
-/** @typedef {import('../lib/sale/clicks.mjs').Route} Route */
+/** @typedef {import('../../testkit/sale/clicks.mjs').Route} Route */
 /** @typedef {{ route: Route, waits: number[], ms: number, written: number }} Sample one sale */
 
 /**

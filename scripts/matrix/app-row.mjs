@@ -2,7 +2,7 @@ import assert from 'node:assert';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { until } from '../lib/until.mjs';
+import { until } from '../../testkit/until.mjs';
 import { inStyleOf } from './page-app.mjs';
 import { oldestTypescript } from './promised.mjs';
 import { withRedis, withTwoNodes } from './running-app.mjs';

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { freePort } from '../lib/free-port.mjs';
-import { root } from '../lib/run.mjs';
+import { freePort } from '../../testkit/servers/free-port.mjs';
+import { root } from '../../testkit/run.mjs';
 import { withRedis } from './running-app.mjs';
 
 /** The files in `test/nest/entry-points` that export the `CHECKS` of a spec, and need no test runner. */

@@ -1,6 +1,6 @@
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { CheckoutCopy } from '../lib/checkout-copy.mjs';
+import { CheckoutCopy } from '../../testkit/checkout-copy.mjs';
 
 /**
  * Runs the specs of the order of hooks in a copy of the checkout that has the row's packages.

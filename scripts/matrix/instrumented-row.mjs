@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { root } from '../lib/run.mjs';
+import { root } from '../../testkit/run.mjs';
 
 /**
  * Runs the specs of Nest applications with `test/support/jest/instrument.ts`. Processes that the serial specs start

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { root } from '../lib/run.mjs';
+import { root } from '../../testkit/run.mjs';
 import { LONG_SPECS } from '../test/long-specs.mjs';
 
 /** The reduced set: the quick specs of the library's units and of Nest applications. */

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { root } from '../lib/run.mjs';
+import { root } from '../../testkit/run.mjs';
 
 const FILE = /^<!-- file: \w+\/(\S+) -->\n(?:<!-- [^\n]+ -->\n)*\n```ts\n(.*?)^```$/gms;
 /** An alternative that needs `@nestjs/config`. It's only marked as a file so that it can import from the app. */

@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { Janitor } from '../lib/janitor.mjs';
-import { run } from '../lib/run.mjs';
+import { Janitor } from '../../testkit/janitor.mjs';
+import { run } from '../../testkit/run.mjs';
 
 /** A command can be the whole quick suite. */
 const commandWithinMs = 20 * 60_000;

@@ -1,5 +1,5 @@
 // The rows of the matrix. Versions are pinned to keep results reproducible, unless they come from the manual.
-import { IS_FULL_RUN } from '../lib/full-run.mjs';
+import { IS_FULL_RUN } from '../../testkit/full-run.mjs';
 import { metricsPackages, oldestPeers } from './promised.mjs';
 
 /**

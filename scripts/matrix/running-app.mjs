@@ -1,6 +1,6 @@
-import { Child } from '../lib/child.mjs';
-import { freePort, startRedis } from '../lib/servers.mjs';
-import { until } from '../lib/until.mjs';
+import { Child } from '../../testkit/child.mjs';
+import { freePort, startRedis } from '../../testkit/servers/index.mjs';
+import { until } from '../../testkit/until.mjs';
 import { outsideOfNpm } from './project.mjs';
 
 const endsWithinMs = 30_000;

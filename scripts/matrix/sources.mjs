@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { root, run } from '../lib/run.mjs';
+import { root, run } from '../../testkit/run.mjs';
 import { setUpLibrary } from '../setup/build.mjs';
 
 /** The working tree in the two forms that users install: a tarball and a git URL. */

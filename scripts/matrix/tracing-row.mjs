@@ -1,7 +1,7 @@
 import assert from 'node:assert';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { root } from '../lib/run.mjs';
+import { root } from '../../testkit/run.mjs';
 import { withRedis } from './running-app.mjs';
 
 const app = join(root, 'test/nest/guest');

@@ -1,8 +1,8 @@
 import assert from 'node:assert';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { freePort } from '../lib/free-port.mjs';
-import { root } from '../lib/run.mjs';
+import { freePort } from '../../testkit/servers/free-port.mjs';
+import { root } from '../../testkit/run.mjs';
 import { withRedis } from './running-app.mjs';
 
 /**

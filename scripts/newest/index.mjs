@@ -2,8 +2,8 @@
 // Tests a copy of the checkout on the newest release of each package that `PEERS` matches, whatever is pinned.
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { CheckoutCopy } from '../lib/checkout-copy.mjs';
-import { lineOf } from '../lib/counts.mjs';
+import { CheckoutCopy } from '../../testkit/checkout-copy.mjs';
+import { lineOf } from '../../testkit/counts.mjs';
 
 const PEERS =
   /^(@nestjs(-cls)?\/.+|@opentelemetry\/.+|bullmq|cron|drizzle-orm|ioredis|nestjs-cls|typeorm(-transactional)?)$/;

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import upng from '@pdf-lib/upng';
 import { chromium } from 'playwright-core';
-import { root } from '../lib/run.mjs';
-import { findChromium } from '../lib/servers.mjs';
+import { root } from '../../testkit/run.mjs';
+import { findChromium } from '../../testkit/servers/index.mjs';
 
 /** Screenshots that appear in the docs are also saved here. */
 const docs = join(root, 'docs/images');
@@ -25,7 +25,7 @@ export class Camera {
     this.#folder = folder;
   }
 
-  /** @param {string} folder @param {import('../lib/cleanup.mjs').Cleanup} cleanup */
+  /** @param {string} folder @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup */
   static async open(folder, cleanup) {
     const executablePath = findChromium();
     if (!executablePath) throw new Error('There is no Chromium here: install it, or name a browser in CHROMIUM');

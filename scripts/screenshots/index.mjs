@@ -3,9 +3,9 @@
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Cleanup, cleanUpOnSignals } from '../lib/cleanup.mjs';
-import { Progress } from '../lib/progress.mjs';
-import { root } from '../lib/run.mjs';
+import { Cleanup, cleanUpOnSignals } from '../../testkit/cleanup.mjs';
+import { Progress } from '../../testkit/progress.mjs';
+import { root } from '../../testkit/run.mjs';
 import { Camera } from './camera.mjs';
 import { pictures } from './pictures.mjs';
 import { openSale } from './sale.mjs';

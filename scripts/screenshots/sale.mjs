@@ -2,13 +2,13 @@ import { Control } from '../demo/control.mjs';
 import { newSale } from '../demo/sale.mjs';
 import { startServers } from '../demo/servers.mjs';
 import { actions } from '../demo/actions.mjs';
-import { createDatabase } from '../lib/sale/database.mjs';
-import { Nodes } from '../lib/sale/nodes.mjs';
+import { createDatabase } from '../../testkit/sale/database.mjs';
+import { Nodes } from '../../testkit/sale/nodes.mjs';
 
 /**
  * Starts the flash sale as the demo does.
  *
- * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  * @returns {Promise<string>} the URL of the sale's page
  */
 export async function openSale(cleanup) {

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
-import { Child } from '../lib/child.mjs';
-import { startRedis } from '../lib/servers.mjs';
+import { Child } from '../../testkit/child.mjs';
+import { startRedis } from '../../testkit/servers/index.mjs';
 
 const node = fileURLToPath(new URL('node.mjs', import.meta.url));
 const hostName = new URL('host-name.mjs', import.meta.url).href;
@@ -21,7 +21,7 @@ const SITES = {
 /**
  * Starts a private Redis with all sites, each under a prefix of its own.
  *
- * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  * @returns {Promise<Record<Site, string>>} the URL of each site's page
  */
 export async function openShop(cleanup) {

@@ -3,7 +3,7 @@
 // tests need, --build also builds, --first-build does so only if there is no build yet, and --no-servers skips Redis and
 // MariaDB. Completed steps are skipped, so the script can run before every `npm run demo`, `npm test` and `npm start`.
 // Don't import npm packages here: they may not be installed yet.
-import { refuseWindows } from '../lib/refuse-windows.mjs';
+import { refuseWindows } from '../../testkit/refuse-windows.mjs';
 import { hasBuild, setUpBuild } from './build.mjs';
 import { oneAtATime } from './one-at-a-time.mjs';
 import { setUpPackages } from './packages.mjs';

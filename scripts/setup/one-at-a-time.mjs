@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { root } from '../lib/run.mjs';
+import { root } from '../../testkit/run.mjs';
 import { whileThere } from './while-there.mjs';
 
 /** The longest a set-up can take. An older PID file is stale, and its PID may have been reused. */

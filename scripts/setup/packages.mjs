@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { npm, root } from '../lib/run.mjs';
+import { npm, root } from '../../testkit/run.mjs';
 
 /**
  * @param {string} lockfile

@@ -1,7 +1,12 @@
 import { rmSync } from 'node:fs';
-import { findBinary } from '../lib/find-binary.mjs';
-import { run } from '../lib/run.mjs';
-import { findServerVersion, folderOfVersion, KVROCKS, SERVER_VERSIONS } from '../lib/server-versions.mjs';
+import { findBinary } from '../../testkit/servers/find-binary.mjs';
+import { run } from '../../testkit/run.mjs';
+import {
+  findServerVersion,
+  folderOfVersion,
+  KVROCKS,
+  SERVER_VERSIONS,
+} from '../../testkit/servers/server-versions.mjs';
 
 /**
  * Installs Kvrocks and other versions of Redis and Valkey into this clone. A failed install doesn't throw: the affected

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Clicks, pathOf } from '../lib/sale/clicks.mjs';
+import { Clicks, pathOf } from '../../testkit/sale/clicks.mjs';
 
 /**
  * An order that the app confirmed to a user, either on accepting it or later, on refusing another click.

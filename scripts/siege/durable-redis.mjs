@@ -1,7 +1,7 @@
 import { rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { startRedis } from '../lib/servers.mjs';
-import { ask } from '../lib/topologies/ask.mjs';
+import { startRedis } from '../../testkit/servers/index.mjs';
+import { ask } from '../../testkit/topologies/ask.mjs';
 
 const FOLDER = 'appendonlydir';
 const FILE = join(FOLDER, 'appendonly.aof.1.incr.aof');
@@ -30,7 +30,7 @@ export class DurableRedis {
   #reservations;
 
   /**
-   * @param {import('../lib/redis-server.mjs').RedisServer} server
+   * @param {import('../../testkit/servers/redis-server.mjs').RedisServer} server
    * @param {string} reservations the key that stores the pending reservations
    */
   constructor(server, reservations) {

@@ -1,8 +1,8 @@
 import { Background } from './background.mjs';
 
 /**
- * @typedef {import('../lib/campaign/inject.mjs').Fault} Fault
- * @typedef {import('../lib/network.mjs').Network} Network
+ * @typedef {import('../../testkit/campaign/inject.mjs').Fault} Fault
+ * @typedef {import('../../testkit/network/network.mjs').Network} Network
  * @typedef {import('./fleet.mjs').Member} Member
  */
 
@@ -22,7 +22,7 @@ const REPEATED = 10;
  * @param {object} place
  * @param {import('./fleet.mjs').Fleet} place.fleet
  * @param {import('./durable-redis.mjs').DurableRedis} place.redis
- * @param {import('../lib/mariadb-server.mjs').MariadbServer} place.mariadb
+ * @param {import('../../testkit/servers/mariadb-server.mjs').MariadbServer} place.mariadb
  * @param {import('./sale-admin.mjs').SaleAdmin} place.saleAdmin
  * @param {import('./crowd.mjs').Crowd} place.crowd
  * @param {{ fsync: import('./options.mjs').Fsync, ms: number }} options

@@ -1,5 +1,5 @@
-import { createDatabase } from '../lib/sale/database.mjs';
-import { startMariadb } from '../lib/servers.mjs';
+import { createDatabase } from '../../testkit/sale/database.mjs';
+import { startMariadb } from '../../testkit/servers/index.mjs';
 import { SaleAdmin } from './sale-admin.mjs';
 import { DurableRedis } from './durable-redis.mjs';
 import { Fleet } from './fleet.mjs';
@@ -16,7 +16,7 @@ const MARIADB = { durable: true, args: ['--loose-idle-write-transaction-timeout=
  *
  * @param {Pick<ReturnType<typeof import('./options.mjs').readOptions>, 'fsync' | 'break' | 'restarts'>} options
  * @param {number} nodes
- * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  */
 export async function buildPlace({ fsync, break: part, restarts }, nodes, cleanup) {
   const redis = await DurableRedis.start(fsync, `${NAME}:{sale}:reserved`);

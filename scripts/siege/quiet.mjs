@@ -8,7 +8,7 @@ const QUIET_MS = 2_000;
  * expire, and may never happen.
  *
  * @param {object} where
- * @param {readonly import('../lib/sale/node.mjs').SaleNode[]} where.nodes
+ * @param {readonly import('../../testkit/sale/node.mjs').SaleNode[]} where.nodes
  * @param {readonly import('./sales.mjs').Sale[]} where.sales
  * @param {import('./sale-admin.mjs').SaleAdmin} where.saleAdmin
  * @param {number} withinMs

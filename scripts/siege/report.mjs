@@ -1,4 +1,4 @@
-import { faultsInjected, zero } from '../lib/campaign/figures.mjs';
+import { faultsInjected, zero } from '../../testkit/campaign/figures.mjs';
 import {
   accountsOf,
   brokenPromises,
@@ -10,7 +10,7 @@ import {
   wrongNews,
 } from './accounts.mjs';
 
-/** @typedef {import('../lib/campaign/figures.mjs').Figure} Figure */
+/** @typedef {import('../../testkit/campaign/figures.mjs').Figure} Figure */
 
 /**
  * The results of a siege.

@@ -19,7 +19,7 @@ const GRACE_MS = 60_000;
  *
  * @param {import('./place.mjs').Place} place
  * @param {number} restarts
- * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  * @returns {Promise<ReturnType<typeof import('./faults.mjs').faultsOf> & { rollout: Rollout }>} `rollout` fills as the
  *   siege runs
  */
@@ -46,7 +46,7 @@ export async function rollingRestarts(place, restarts, cleanup) {
  * Collects the jobs that fail or that their worker abandons. A refused order doesn't count as a failure.
  *
  * @param {import('./place.mjs').Place} place
- * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  * @returns {Promise<string[]>}
  */
 async function watchJobs({ redis, queuePrefix }, cleanup) {

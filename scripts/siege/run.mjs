@@ -1,6 +1,6 @@
-import { inject } from '../lib/campaign/inject.mjs';
-import { randomOf } from '../lib/campaign/plan.mjs';
-import { until } from '../lib/until.mjs';
+import { inject } from '../../testkit/campaign/inject.mjs';
+import { randomOf } from '../../testkit/campaign/plan.mjs';
+import { until } from '../../testkit/until.mjs';
 import { Crowd } from './crowd.mjs';
 import { faultsOf } from './faults.mjs';
 import { buildPlace } from './place.mjs';
@@ -30,7 +30,7 @@ const SETTLES_WITHIN_MS = 90_000;
  * Sells vouchers while injecting faults into everything the sale depends on, then collects the final state.
  *
  * @param {Pick<ReturnType<typeof import('./options.mjs').readOptions>, 'ms' | 'seed' | 'fsync' | 'break' | 'restarts'>} options
- * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  * @param {object} [more]
  * @param {(line: string) => void} [more.said]
  * @param {number} [more.nodes]
@@ -92,7 +92,7 @@ export async function run(
 /**
  * Puts a voucher on sale, retrying until the database is up.
  *
- * @param {import('../lib/sale/database.mjs').Database} database
+ * @param {import('../../testkit/sale/database.mjs').Database} database
  * @param {number} stock
  */
 async function newVoucher(database, stock) {

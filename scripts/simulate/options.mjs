@@ -1,4 +1,4 @@
-import { oneOf, readCampaign, UsageError } from '../lib/campaign/options.mjs';
+import { oneOf, readCampaign, UsageError } from '../../testkit/campaign/options.mjs';
 import { TOPOLOGIES } from './plan.mjs';
 
 export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [--minutes 1] [--seeds 1000] [--seed 1234] [--calls usual|mixed] [--ticks 100000] [--plan '{…}'] [--json]

@@ -6,8 +6,8 @@
 import { writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { buildArgv, runCLI } from 'jest';
-import { root } from '../lib/run.mjs';
-import { switchIoredis } from '../lib/switch-ioredis.mjs';
+import { root } from '../../testkit/run.mjs';
+import { switchIoredis } from '../../testkit/switch-ioredis.mjs';
 import { IRRELEVANT_SPECS, LONG_SPECS, OMITTED_SPECS } from './long-specs.mjs';
 import { slowestOf, summaryOf } from './summary.mjs';
 

@@ -1,5 +1,5 @@
-import { IS_FULL_RUN } from '../lib/full-run.mjs';
-import { SERVER_VERSIONS } from '../lib/server-versions.mjs';
+import { IS_FULL_RUN } from '../../testkit/full-run.mjs';
+import { SERVER_VERSIONS } from '../../testkit/servers/server-versions.mjs';
 
 // A spec's name says when it runs: see test/README.md.
 

@@ -1,6 +1,6 @@
 import { relative } from 'node:path';
-import { lineOf } from '../lib/counts.mjs';
-import { root } from '../lib/run.mjs';
+import { lineOf } from '../../testkit/counts.mjs';
+import { root } from '../../testkit/run.mjs';
 
 /**
  * Summarizes a Jest run. Returns the counts, and a text that lists the failed tests, the skip reasons and the counts.

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import type { FeatureResult } from '../../libs/redis-lock/src/cli/conformance/check-feature.js';
 import { FEATURES } from '../../libs/redis-lock/src/cli/conformance/features/index.js';
-import { findValkeyServer, startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
-import { startCluster } from '../../scripts/lib/topologies/index.mjs';
+import { findValkeyServer, startRedis, type RedisServer } from '../../testkit/servers/index.mjs';
+import { startCluster } from '../../testkit/topologies/index.mjs';
 import { documentedPermissions, makeUser } from '../support/acl.js';
 import { ClientFixture } from '../support/client-fixture.js';
 import { publishedScripts } from '../support/published-scripts.js';

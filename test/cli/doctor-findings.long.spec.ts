@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { Network } from '../../scripts/lib/network.mjs';
-import { findFaketime, startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
-import { REDIS_6_0, Service } from '../../scripts/lib/service-profiles.mjs';
+import { Network } from '../../testkit/network/network.mjs';
+import { findFaketime, startRedis, type RedisServer } from '../../testkit/servers/index.mjs';
+import { REDIS_6_0, Service } from '../../testkit/network/service-profiles.mjs';
 import { documentedPermissions, makeUser } from '../support/acl.js';
 import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithFaketime, describeWithRedisServer, newRedis } from '../support/redis.js';

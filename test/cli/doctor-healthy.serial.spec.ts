@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from '@jest/globals';
-import { startCluster, startNodes, startSentinelGroup } from '../../scripts/lib/topologies/index.mjs';
+import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.mjs';
 import { describeWithRedisServer } from '../support/redis.js';
 import { runDoctor } from './support/cli.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { ask } from '../../scripts/lib/topologies/ask.mjs';
-import { startCluster, startSentinelGroup } from '../../scripts/lib/topologies/index.mjs';
+import { ask } from '../../testkit/topologies/ask.mjs';
+import { startCluster, startSentinelGroup } from '../../testkit/topologies/index.mjs';
 import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
-import { freePort } from '../../scripts/lib/servers.mjs';
-import { startCluster, startNodes, startSentinelGroup } from '../../scripts/lib/topologies/index.mjs';
+import { freePort } from '../../testkit/servers/index.mjs';
+import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.mjs';
 import { makeUser } from '../support/acl.js';
 import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithRedisServer, LONG_COMMAND_TIMEOUT, newRedis } from '../support/redis.js';

@@ -13,7 +13,7 @@ import {
   type LockClient,
 } from 'nestjs-redis-lock';
 import { attachLocks } from 'nestjs-redis-lock/testing';
-import { freePort } from '../../scripts/lib/free-port.mjs';
+import { freePort } from '../../testkit/servers/free-port.mjs';
 import { LockFixture } from '../support/lock-fixture.js';
 import { LOGGERS } from '../support/loggers.js';
 import { rejection, thrownBy } from '../support/outcomes.js';

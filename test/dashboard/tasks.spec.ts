@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { describe, expect, test } from '@jest/globals';
 import type { LockDashboardOptions } from 'nestjs-redis-lock/dashboard';
 import type { TaskRow } from '../../libs/redis-lock/src/dashboard/frames.js';
-import { startNodes } from '../../scripts/lib/topologies/index.mjs';
+import { startNodes } from '../../testkit/topologies/index.mjs';
 import { NestFixture, PLATFORMS } from '../nest/support/nest-fixture.js';
 import type { TestServer } from '../nest/support/test-server.js';
 import { CommandLog } from '../support/command-log.js';

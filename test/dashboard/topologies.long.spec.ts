@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
-import { startCluster, startNodes, startSentinelGroup } from '../../scripts/lib/topologies/index.mjs';
+import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.mjs';
 import { LiveFeed } from '../../libs/redis-lock/src/dashboard/feed/live-feed.js';
 import type { Frame } from '../../libs/redis-lock/src/dashboard/frames.js';
 import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';

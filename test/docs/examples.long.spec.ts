@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { startRedis } from '../../scripts/lib/servers.mjs';
+import { startRedis } from '../../testkit/servers/index.mjs';
 import { codeBlocks, type CodeBlock } from './markdown.js';
 import { originals, readPage } from './pages.js';
 import { runBlocks } from './run.js';

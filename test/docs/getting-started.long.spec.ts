@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
-import { freePort, startRedis } from '../../scripts/lib/servers.mjs';
+import { freePort, startRedis } from '../../testkit/servers/index.mjs';
 import { addLine, readPageApp } from '../../scripts/matrix/page-app.mjs';
 import { compile, generatedFiles, temporaryFolder, toJs } from './run.js';
 import { describeWithRedisServer, newRedis } from '../support/redis.js';

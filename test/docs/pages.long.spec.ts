@@ -4,7 +4,7 @@ import { describe, expect, it } from '@jest/globals';
 import * as library from 'nestjs-redis-lock';
 import { createLockClient, LockError } from 'nestjs-redis-lock';
 import { DEFAULTS } from '../../libs/redis-lock/src/client/options/option-table.js';
-import { startRedis } from '../../scripts/lib/servers.mjs';
+import { startRedis } from '../../testkit/servers/index.mjs';
 import { anchors, codeBlocks, links, sections, table, tableRows } from './markdown.js';
 import { originals, pages as documentation, readPage as read } from './pages.js';
 import { eventFields, typeCheck } from './type-check.js';

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { AppConfig } from '../../apps/flash-sale/src/config/app-config.js';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { Control } from '../../scripts/demo/control.mjs';
-import { Cleanup } from '../../scripts/lib/cleanup.mjs';
+import { Cleanup } from '../../testkit/cleanup.mjs';
 import { describeWithMariadb } from '../support/redis.js';
 import { useNodes } from './support/use-nodes.js';
 

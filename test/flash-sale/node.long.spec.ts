@@ -3,8 +3,8 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
 import { createConnection, type Connection } from 'mysql2/promise';
 import { createLockClient } from 'nestjs-redis-lock';
-import { Child } from '../../scripts/lib/child.mjs';
-import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../scripts/lib/servers.mjs';
+import { Child } from '../../testkit/child.mjs';
+import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../testkit/servers/index.mjs';
 import { describeWithServers } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 

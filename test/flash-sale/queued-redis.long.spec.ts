@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readConfig } from '../../apps/flash-sale/src/config/app-config.js';
 import { Gate } from '../../apps/flash-sale/src/queued/gate.js';
 import { SaleRedis } from '../../apps/flash-sale/src/queued/sale-redis.js';
-import { Network } from '../../scripts/lib/network.mjs';
+import { Network } from '../../testkit/network/network.mjs';
 import { describeWithServers } from '../support/redis.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 import { QueuedSale } from './support/queued-sale.js';

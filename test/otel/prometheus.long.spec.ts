@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { openTelemetry } from 'nestjs-redis-lock/otel';
 import { meterProvider, MetricsModule } from '../../apps/flash-sale/src/metrics/metrics.module.js';
-import { startPrometheus, type PrometheusServer } from '../../scripts/lib/servers.mjs';
+import { startPrometheus, type PrometheusServer } from '../../testkit/servers/index.mjs';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import type { TestServer } from '../nest/support/test-server.js';
 import { rejection } from '../support/outcomes.js';

@@ -5,7 +5,7 @@ import { describe, expect, test } from '@jest/globals';
 import { PrometheusExporter } from '@opentelemetry/exporter-prometheus';
 import { MeterProvider } from '@opentelemetry/sdk-metrics';
 import { openTelemetry } from 'nestjs-redis-lock/otel';
-import { findPromtool } from '../../scripts/lib/servers.mjs';
+import { findPromtool } from '../../testkit/servers/index.mjs';
 import { describeWithPrometheus } from '../support/redis.js';
 import { everythingOnce } from './port-events.js';
 import { ALERTS, alertQueries, dashboardQueries, partsOf, selects, seriesOf } from './promql.js';

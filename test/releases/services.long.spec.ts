@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type * as Library from 'nestjs-redis-lock';
-import { PROFILES, Service } from '../../scripts/lib/service-profiles.mjs';
+import { PROFILES, Service } from '../../testkit/network/service-profiles.mjs';
 import { LockFixture } from '../support/lock-fixture.js';
 import { untilQueued } from '../support/queue.js';
 import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../support/redis.js';

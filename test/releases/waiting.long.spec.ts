@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test } from '@jest/globals';
 import type { LockHandle } from 'nestjs-redis-lock';
-import { Network } from '../../scripts/lib/network.mjs';
+import { Network } from '../../testkit/network/network.mjs';
 import { describeWithRedisServer } from '../support/redis.js';
 import { leftOf } from '../support/wait-for.js';
 import { describeBothWays } from './support/versions.js';

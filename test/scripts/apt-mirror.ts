@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { run } from '../../scripts/lib/run.mjs';
+import { run } from '../../testkit/run.mjs';
 
 /** A folder of small packages. With `APT_CONFIG` set to `config`, apt knows nothing else, and nothing of this machine. */
 export class AptMirror {

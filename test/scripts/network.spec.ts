@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
-import { freePort } from '../../scripts/lib/free-port.mjs';
-import { Network } from '../../scripts/lib/network.mjs';
-import { startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
+import { freePort } from '../../testkit/servers/free-port.mjs';
+import { Network } from '../../testkit/network/network.mjs';
+import { startRedis, type RedisServer } from '../../testkit/servers/index.mjs';
 import { describeWithRedisServer, newRedis, uniquePrefix } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { expect, test } from '@jest/globals';
-import { root } from '../../scripts/lib/run.mjs';
+import { root } from '../../testkit/run.mjs';
 import { describeWithRedisServer } from '../support/redis.js';
 
 async function runTests(

@@ -27,7 +27,7 @@ let cwd: string;
 
 beforeEach(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'redis-lock-prepare-'));
-  for (const folder of ['scripts/setup', 'scripts/lib'])
+  for (const folder of ['scripts/setup', 'testkit'])
     await cp(join(import.meta.dirname, '../..', folder), join(cwd, folder), { recursive: true });
   for (const [file, content] of Object.entries(FILES)) {
     await mkdir(dirname(join(cwd, file)), { recursive: true });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { AggregatedResult } from '@jest/test-result';
-import { root } from '../../scripts/lib/run.mjs';
+import { root } from '../../testkit/run.mjs';
 import { slowestOf, summaryOf } from '../../scripts/test/summary.mjs';
 
 describe('The summary of a test run', () => {

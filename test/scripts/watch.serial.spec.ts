@@ -1,10 +1,10 @@
 import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
-import { CheckoutCopy } from '../../scripts/lib/checkout-copy.mjs';
-import { Child } from '../../scripts/lib/child.mjs';
-import { Cleanup } from '../../scripts/lib/cleanup.mjs';
-import { root } from '../../scripts/lib/run.mjs';
+import { CheckoutCopy } from '../../testkit/checkout-copy.mjs';
+import { Child } from '../../testkit/child.mjs';
+import { Cleanup } from '../../testkit/cleanup.mjs';
+import { root } from '../../testkit/run.mjs';
 import { emptyDatabase } from '../support/mariadb.js';
 import { describeWithMariadb, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { LockUnavailableError } from 'nestjs-redis-lock';
-import { Network } from '../../scripts/lib/network.mjs';
+import { Network } from '../../testkit/network/network.mjs';
 import { RedlockServers } from '../store/redlock/servers.js';
 import { rejection } from '../support/outcomes.js';
 import { describeWithRedisServer } from '../support/redis.js';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
-import type { RedisServer } from '../../scripts/lib/servers.mjs';
+import type { RedisServer } from '../../testkit/servers/index.mjs';
 
 /** The Redis user's permissions from docs/redis-setups.md, adapted to another prefix than `lock`. */
 export function documentedPermissions(prefix: string): string[] {

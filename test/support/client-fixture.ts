@@ -1,6 +1,6 @@
 import { afterEach, beforeEach } from '@jest/globals';
 import { createLockClient, type LockClient, type LockClientOptions } from 'nestjs-redis-lock/core';
-import { startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
+import { startRedis, type RedisServer } from '../../testkit/servers/index.mjs';
 import { uniquePrefix } from './redis.js';
 
 /** Creates clients under a unique prefix, and closes them after each test. */

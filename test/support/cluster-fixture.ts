@@ -1,9 +1,9 @@
 import { afterAll, beforeAll } from '@jest/globals';
 import { physicalKey } from '../../libs/redis-lock/src/store/redis/physical-key.js';
 import { slotOf } from '../../libs/redis-lock/src/store/redis/cluster/hash-slots.js';
-import { until } from '../../scripts/lib/until.mjs';
-import { ask } from '../../scripts/lib/topologies/ask.mjs';
-import { startCluster } from '../../scripts/lib/topologies/index.mjs';
+import { until } from '../../testkit/until.mjs';
+import { ask } from '../../testkit/topologies/ask.mjs';
+import { startCluster } from '../../testkit/topologies/index.mjs';
 import { ClientFixture } from './client-fixture.js';
 import { newRedis, LONG_COMMAND_TIMEOUT } from './redis.js';
 

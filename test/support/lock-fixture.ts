@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, beforeEach } from '@jest/globals';
 import type { Redis, RedisOptions } from 'ioredis';
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
-import { Network } from '../../scripts/lib/network.mjs';
-import { findRedisServer, startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
+import { Network } from '../../testkit/network/network.mjs';
+import { findRedisServer, startRedis, type RedisServer } from '../../testkit/servers/index.mjs';
 import { ChildProcess } from './child-process.js';
 import { CommandLog } from './command-log.js';
 import { connected } from './connected.js';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { queryServer } from '../../scripts/lib/given-servers.mjs';
-import { findMariadb, startMariadb } from '../../scripts/lib/servers.mjs';
+import { queryServer } from '../../testkit/servers/given-servers.mjs';
+import { findMariadb, startMariadb } from '../../testkit/servers/index.mjs';
 
 export interface TestDatabase {
   readonly url: string;

@@ -8,7 +8,7 @@ import {
   findPrometheus,
   findRedisServer,
   findValkeyServer,
-} from '../../scripts/lib/servers.mjs';
+} from '../../testkit/servers/index.mjs';
 
 /** The Redis that all tests share; see `uniquePrefix`. A test that harms its server starts one of its own. */
 export function sharedRedisUrl(): string {

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { RedisLockModule } from 'nestjs-redis-lock';
-import { startNodes } from '../../scripts/lib/topologies/index.mjs';
+import { startNodes } from '../../testkit/topologies/index.mjs';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import type { TestResponse, TestServer } from '../nest/support/test-server.js';
 import { timed } from '../support/outcomes.js';

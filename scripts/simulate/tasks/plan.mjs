@@ -1,4 +1,4 @@
-import { randomOf } from '../../lib/campaign/plan.mjs';
+import { randomOf } from '../../../testkit/campaign/plan.mjs';
 import { addRefusals, planOf } from '../plan.mjs';
 import { deploymentPlanOf } from './deployment-plan.mjs';
 

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { refuseDuringWork } from '../../../scripts/chaos/refusal.mjs';
 import { start } from '../../../scripts/chaos/topologies.mjs';
-import { REFUSALS, type Refusal } from '../../../scripts/lib/campaign/refusals.mjs';
+import { REFUSALS, type Refusal } from '../../../testkit/campaign/refusals.mjs';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { testMutant } from '../history/test-mutant.js';
 import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { IS_FULL_RUN } from '../../../scripts/lib/full-run.mjs';
+import { IS_FULL_RUN } from '../../../testkit/full-run.mjs';
 import { PatchedCopy, timesFound, type Patch } from './patched-copy.js';
 
 /** Tests that a checker detects a faulty copy of the library. Only a full run does; others check that the patch applies. */

@@ -1,12 +1,12 @@
 import type { LockClientOptions } from 'nestjs-redis-lock';
-import { clock, type HoldRecord } from '../../../scripts/lib/history/critical-section.mjs';
-import { FencedCounter } from '../../../scripts/lib/history/fenced-counter.mjs';
-import { checkHistory, holdsOf, type Violation } from '../../../scripts/lib/history/history.mjs';
+import { clock, type HoldRecord } from '../../../testkit/history/critical-section.mjs';
+import { FencedCounter } from '../../../testkit/history/fenced-counter.mjs';
+import { checkHistory, holdsOf, type Violation } from '../../../testkit/history/history.mjs';
 import { ChildProcess } from '../../support/child-process.js';
 import { waitFor } from '../../support/wait-for.js';
 import { SEED } from '../../support/seed.js';
 
-const WORKER = new URL('../../../scripts/lib/history/worker.mjs', import.meta.url);
+const WORKER = new URL('../../../testkit/history/worker.mjs', import.meta.url);
 
 export interface WorkerPoolOptions {
   /** Where the locks are for a process, by its number. */

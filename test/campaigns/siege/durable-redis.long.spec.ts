@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { ask } from '../../../scripts/lib/topologies/ask.mjs';
+import { ask } from '../../../testkit/topologies/ask.mjs';
 import { DurableRedis } from '../../../scripts/siege/durable-redis.mjs';
 import { describeWithRedisServer } from '../../support/redis.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { isGood, type Figure } from '../../../scripts/lib/campaign/figures.mjs';
+import { isGood, type Figure } from '../../../testkit/campaign/figures.mjs';
 import type { OrderRow } from '../../../scripts/siege/accounts.mjs';
 import type { Promised } from '../../../scripts/siege/crowd.mjs';
 import { figuresOf, type Siege } from '../../../scripts/siege/report.mjs';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { isGood, textOf, type Figure } from '../../../scripts/lib/campaign/figures.mjs';
-import { Cleanup } from '../../../scripts/lib/cleanup.mjs';
+import { isGood, textOf, type Figure } from '../../../testkit/campaign/figures.mjs';
+import { Cleanup } from '../../../testkit/cleanup.mjs';
 import { figuresOf } from '../../../scripts/siege/report.mjs';
 import { run } from '../../../scripts/siege/run.mjs';
 import { describeWithServers } from '../../support/redis.js';

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { Figure } from '../../../scripts/lib/campaign/figures.mjs';
+import type { Figure } from '../../../testkit/campaign/figures.mjs';
 
 const SCRIPT = fileURLToPath(new URL('../../../scripts/simulate/index.mjs', import.meta.url));
 

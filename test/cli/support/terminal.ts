@@ -1,6 +1,6 @@
 import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
-import { findRedisServer } from '../../../scripts/lib/servers.mjs';
+import { findRedisServer } from '../../../testkit/servers/index.mjs';
 import { describeIf } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { bareEnv, PROGRAM } from './cli.js';

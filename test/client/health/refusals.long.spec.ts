@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
-import { ask, isInSync } from '../../../scripts/lib/topologies/ask.mjs';
+import { ask, isInSync } from '../../../testkit/topologies/ask.mjs';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startSentinelGroup } from '../../../scripts/lib/topologies/index.mjs';
+import { startSentinelGroup } from '../../../testkit/topologies/index.mjs';
 import { ClientFixture } from '../../support/client-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { reasonsOf, untilHealth } from './until-health.js';

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient, LockDetails, ListOptions } from 'nestjs-redis-lock';
-import { startNodes } from '../../../scripts/lib/topologies/index.mjs';
+import { startNodes } from '../../../testkit/topologies/index.mjs';
 import { physicalKey } from '../../../libs/redis-lock/src/store/redis/physical-key.js';
 import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
 import { LockFixture } from '../../support/lock-fixture.js';

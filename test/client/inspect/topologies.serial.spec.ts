@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
-import { startCluster, startNodes, startSentinelGroup } from '../../../scripts/lib/topologies/index.mjs';
+import { startCluster, startNodes, startSentinelGroup } from '../../../testkit/topologies/index.mjs';
 import { ChildProcess, type ChildEvent } from '../../support/child-process.js';
 import { ClientFixture } from '../../support/client-fixture.js';
 import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockHandle, LockOptions } from 'nestjs-redis-lock/core';
-import { randomOf } from '../../../scripts/lib/campaign/plan.mjs';
+import { randomOf } from '../../../testkit/campaign/plan.mjs';
 import { expectBetween } from '../../support/bounds.js';
 import { recordEvents } from '../../support/outcomes.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { CronTime } from 'cron';
 import { currentTask, type LockClientOptions } from 'nestjs-redis-lock/core';
-import { PROFILES, Service, type Profile } from '../../../scripts/lib/service-profiles.mjs';
-import { startCluster, startSentinelGroup } from '../../../scripts/lib/topologies/index.mjs';
+import { PROFILES, Service, type Profile } from '../../../testkit/network/service-profiles.mjs';
+import { startCluster, startSentinelGroup } from '../../../testkit/topologies/index.mjs';
 import { ClientFixture } from '../../support/client-fixture.js';
 import { describeWithRedisServer, newRedis, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll } from '@jest/globals';
 import { chromium, type Browser, type BrowserContext, type BrowserContextOptions, type Page } from 'playwright-core';
-import { findChromium } from '../../../scripts/lib/servers.mjs';
+import { findChromium } from '../../../testkit/servers/index.mjs';
 import { describeIf } from '../../support/redis.js';
 
 const args = [

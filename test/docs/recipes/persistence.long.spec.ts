@@ -2,9 +2,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { createLockClient } from 'nestjs-redis-lock/core';
-import { findBinary, findRedisServer } from '../../../scripts/lib/find-binary.mjs';
-import { run } from '../../../scripts/lib/run.mjs';
-import { ServerProcess, startServer } from '../../../scripts/lib/server-process.mjs';
+import { findBinary, findRedisServer } from '../../../testkit/servers/find-binary.mjs';
+import { run } from '../../../testkit/run.mjs';
+import { ServerProcess, startServer } from '../../../testkit/servers/server-process.mjs';
 import { LONG_COMMAND_TIMEOUT, describeIf, newRedis } from '../../support/redis.js';
 import { blockOf } from './recipe.js';
 

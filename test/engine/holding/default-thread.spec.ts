@@ -6,7 +6,7 @@ import { afterEach, expect, jest, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
 import type * as Library from 'nestjs-redis-lock';
-import { freePort } from '../../../scripts/lib/servers.mjs';
+import { freePort } from '../../../testkit/servers/index.mjs';
 import { Certificate, describeWithTls } from '../../store/redis/topologies/certificate.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { LockUnavailableError } from 'nestjs-redis-lock/core';
-import { freePort, startRedis } from '../../../scripts/lib/servers.mjs';
+import { freePort, startRedis } from '../../../testkit/servers/index.mjs';
 import { expectBetween } from '../../support/bounds.js';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';

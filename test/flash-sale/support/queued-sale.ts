@@ -1,6 +1,6 @@
 import { afterAll, beforeAll } from '@jest/globals';
 import { TestApp, type TestResponse } from '../../../apps/flash-sale/test/test-app.js';
-import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../../scripts/lib/servers.mjs';
+import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../../testkit/servers/index.mjs';
 import { waitFor } from '../../support/wait-for.js';
 
 /** Two nodes that sell by the queued route, with servers of their own. */

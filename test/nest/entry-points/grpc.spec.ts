@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { freePort } from '../../../scripts/lib/free-port.mjs';
+import { freePort } from '../../../testkit/servers/free-port.mjs';
 import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 import { CHECKS } from './grpc-uploads.js';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { RedisLockModule } from 'nestjs-redis-lock';
-import { freePort } from '../../../scripts/lib/free-port.mjs';
-import { startRedis } from '../../../scripts/lib/servers.mjs';
+import { freePort } from '../../../testkit/servers/free-port.mjs';
+import { startRedis } from '../../../testkit/servers/index.mjs';
 import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
 import { callAll, VARIANTS, type Variant } from './transports.js';
 

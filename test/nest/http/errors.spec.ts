@@ -21,7 +21,7 @@ import {
   LockService,
   type LockError,
 } from 'nestjs-redis-lock';
-import { freePort } from '../../../scripts/lib/servers.mjs';
+import { freePort } from '../../../testkit/servers/index.mjs';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
 import { LockDefaults, Locked, LockedHandler, LockService, RedisLockModule } from 'nestjs-redis-lock';
-import { startRedis, type RedisServer } from '../../../scripts/lib/servers.mjs';
-import { askPatiently } from '../../../scripts/lib/topologies/ask.mjs';
+import { startRedis, type RedisServer } from '../../../testkit/servers/index.mjs';
+import { askPatiently } from '../../../testkit/topologies/ask.mjs';
 import { connected } from '../../support/connected.js';
 import { describeWithRedisServer, newRedis } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';

@@ -5,7 +5,7 @@ import { NestFactory } from '@nestjs/core';
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { startRedis } from '../../../scripts/lib/servers.mjs';
+import { startRedis } from '../../../testkit/servers/index.mjs';
 import { recordEvents, rejection } from '../../support/outcomes.js';
 import { describeWithRedis, describeWithRedisServer, newRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';

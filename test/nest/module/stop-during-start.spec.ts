@@ -7,7 +7,7 @@ import { Test } from '@nestjs/testing';
 import { CronJob } from 'cron';
 import { CronLocked, Leader, LockService, RedisLockModule } from 'nestjs-redis-lock';
 import { LockDashboardModule } from 'nestjs-redis-lock/dashboard';
-import { Network } from '../../../scripts/lib/network.mjs';
+import { Network } from '../../../testkit/network/network.mjs';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';

@@ -10,7 +10,7 @@ import {
   LockService,
   type LockEvents,
 } from 'nestjs-redis-lock';
-import { freePort } from '../../../scripts/lib/servers.mjs';
+import { freePort } from '../../../testkit/servers/index.mjs';
 import { recordEvents, thrownBy } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';

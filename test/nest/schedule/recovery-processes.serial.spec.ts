@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { clockOffsetEnv, forgetSharedClock } from '../../../scripts/lib/clock-offset.mjs';
+import { clockOffsetEnv, forgetSharedClock } from '../../../testkit/servers/clock-offset.mjs';
 import type { ChildProcess, ChildEvent } from '../../support/child-process.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithFaketime } from '../../support/redis.js';

@@ -1,8 +1,8 @@
 import { Redis } from 'ioredis';
 import { createConnection } from 'mysql2/promise';
 import type * as Library from 'nestjs-redis-lock';
-import type { Cleanup } from '../../../scripts/lib/cleanup.mjs';
-import { startMariadb, startRedis } from '../../../scripts/lib/servers.mjs';
+import type { Cleanup } from '../../../testkit/cleanup.mjs';
+import { startMariadb, startRedis } from '../../../testkit/servers/index.mjs';
 import { waitFor } from '../../support/wait-for.js';
 import { LIBRARY, type Checkout } from '../support/checkout.js';
 import { SaleNode } from '../support/sale-node.js';

@@ -1,6 +1,6 @@
 // Runs a commit of formats.ts, and writes what it stores to `fixtures`: `node capture.mjs <commit>`.
 import { register } from 'node:module';
-import { Cleanup, cleanUpOnSignals } from '../../../scripts/lib/cleanup.mjs';
+import { Cleanup, cleanUpOnSignals } from '../../../testkit/cleanup.mjs';
 import './anonymous.mjs';
 
 register('./typescript-hooks.mjs', import.meta.url);

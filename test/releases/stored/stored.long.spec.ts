@@ -5,9 +5,9 @@ import type { Redis } from 'ioredis';
 import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise';
 import * as library from 'nestjs-redis-lock';
 import { lookScript } from '../../../libs/redis-lock/src/store/redis/scripts/key-contents.js';
-import { Cleanup } from '../../../scripts/lib/cleanup.mjs';
-import { startMariadb, startRedis } from '../../../scripts/lib/servers.mjs';
-import { startNodes } from '../../../scripts/lib/topologies/index.mjs';
+import { Cleanup } from '../../../testkit/cleanup.mjs';
+import { startMariadb, startRedis } from '../../../testkit/servers/index.mjs';
+import { startNodes } from '../../../testkit/topologies/index.mjs';
 import {
   describeWithFaketime,
   describeWithMariadbServer,

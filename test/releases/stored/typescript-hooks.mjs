@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { transformFile } from '@swc/core';
-import { SWC_OPTIONS } from '../../../scripts/lib/swc-options.mjs';
+import { SWC_OPTIONS } from '../../../testkit/swc-options.mjs';
 
 /** @type {import('node:module').ResolveHook} */
 export function resolve(specifier, context, next) {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Janitor } from '../../../scripts/lib/janitor.mjs';
-import { root, run } from '../../../scripts/lib/run.mjs';
+import { Janitor } from '../../../testkit/janitor.mjs';
+import { root, run } from '../../../testkit/run.mjs';
 import { Checkout } from './checkout.js';
 
 const CACHE = join(root, 'node_modules/.cache/releases');

@@ -1,7 +1,7 @@
 import { readFileSync, realpathSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, posix } from 'node:path';
-import { root } from '../../../scripts/lib/run.mjs';
+import { root } from '../../../testkit/run.mjs';
 
 export const LIBRARY = 'nestjs-redis-lock';
 

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { beforeAll } from '@jest/globals';
-import { root } from '../../../scripts/lib/run.mjs';
+import { root } from '../../../testkit/run.mjs';
 import { describeIf } from '../../support/redis.js';
 import { BuiltCommit } from './built-commit.js';
 import type { Checkout } from './checkout.js';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { Child } from '../../../scripts/lib/child.mjs';
-import { clockOffsetEnv, forgetSharedClock } from '../../../scripts/lib/clock-offset.mjs';
+import { Child } from '../../../testkit/child.mjs';
+import { clockOffsetEnv, forgetSharedClock } from '../../../testkit/servers/clock-offset.mjs';
 import type { Checkout } from './checkout.js';
 
 export interface SaleResponse {

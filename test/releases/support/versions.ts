@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import type * as Library from 'nestjs-redis-lock';
-import { startRedis, type RedisServer } from '../../../scripts/lib/servers.mjs';
-import { startCluster, startNodes } from '../../../scripts/lib/topologies/index.mjs';
+import { startRedis, type RedisServer } from '../../../testkit/servers/index.mjs';
+import { startCluster, startNodes } from '../../../testkit/topologies/index.mjs';
 import { newRedis, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { LIBRARY, today, type Checkout } from './checkout.js';

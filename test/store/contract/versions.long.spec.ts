@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { storeContract } from 'nestjs-redis-lock/testing';
-import { startRedis, type RedisServer } from '../../../scripts/lib/servers.mjs';
+import { startRedis, type RedisServer } from '../../../testkit/servers/index.mjs';
 import { describeWithRedisServer, newRedis } from '../../support/redis.js';
 import { redisStore } from './redis-store.js';
 import { opened, testStoreContract } from './run-contract.js';

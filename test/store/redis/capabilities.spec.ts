@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
 import type { Grant } from '../../../libs/redis-lock/src/store/lock-store.js';
 import { RedisLockStore } from '../../../libs/redis-lock/src/store/redis/redis.store.js';
-import { PROFILES, Service, type Profile } from '../../../scripts/lib/service-profiles.mjs';
+import { PROFILES, Service, type Profile } from '../../../testkit/network/service-profiles.mjs';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';

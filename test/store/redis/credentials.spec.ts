@@ -3,7 +3,7 @@ import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
 import type { RedisCredentials } from 'nestjs-redis-lock';
 import { inspect } from 'node:util';
-import { ask } from '../../../scripts/lib/topologies/ask.mjs';
+import { ask } from '../../../testkit/topologies/ask.mjs';
 import { rotatePassword } from '../../support/acl.js';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { Cluster, type Redis } from 'ioredis';
 import { fencedDel, FencedError, fencedSet, fenceKey, LockArgumentError } from 'nestjs-redis-lock/core';
-import { startCluster } from '../../../scripts/lib/topologies/index.mjs';
+import { startCluster } from '../../../testkit/topologies/index.mjs';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedis, describeWithRedisServer, testWithRedisServer } from '../../support/redis.js';
 

@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
-import { root } from '../../../scripts/lib/run.mjs';
+import { root } from '../../../testkit/run.mjs';
 
 const wanted = process.env['TEST_IOREDIS'] || '6';
 

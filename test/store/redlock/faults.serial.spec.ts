@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { LockUnavailableError } from 'nestjs-redis-lock/core';
-import { Network } from '../../../scripts/lib/network.mjs';
+import { Network } from '../../../testkit/network/network.mjs';
 import { rejection, timed } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
-import { startRedis, type RedisServer } from '../../../scripts/lib/servers.mjs';
+import { startRedis, type RedisServer } from '../../../testkit/servers/index.mjs';
 import { WorkerPool } from '../../campaigns/history/worker-pool.js';
 import { describeWithFaketime, describeWithRedisServer, newRedis, uniquePrefix } from '../../support/redis.js';
 import { leftOf, waitFor } from '../../support/wait-for.js';

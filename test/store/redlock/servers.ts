@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
 import { Warnings } from '../../../libs/redis-lock/src/shared/warnings.js';
 import { RedlockLockStore } from '../../../libs/redis-lock/src/store/redlock/redlock.store.js';
-import { startRedis, type RedisServer } from '../../../scripts/lib/servers.mjs';
+import { startRedis, type RedisServer } from '../../../testkit/servers/index.mjs';
 import { ClientFixture } from '../../support/client-fixture.js';
 import { newRedis, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
 import { leftOf, waitFor } from '../../support/wait-for.js';

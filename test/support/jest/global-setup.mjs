@@ -1,5 +1,5 @@
 import vm from 'node:vm';
-import { refuseWindows } from '../../../scripts/lib/refuse-windows.mjs';
+import { refuseWindows } from '../../../testkit/refuse-windows.mjs';
 import { setUpSharedServers } from './shared-servers.mjs';
 
 /** Checks what `npm test` takes care of, because an IDE starts Jest directly. Then sets up the shared servers. */

@@ -1,4 +1,4 @@
-import { randomOf } from '../../../scripts/lib/campaign/plan.mjs';
+import { randomOf } from '../../../testkit/campaign/plan.mjs';
 import { SEED } from '../seed.js';
 
 // Each spec draws the same numbers on every run, including the library's jitter. Unique names need node:crypto.

@@ -1,6 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { checkGivenServers, deleteKeys, GivenServerError, queryServer } from '../../../scripts/lib/given-servers.mjs';
-import { findRedisServer, startRedis } from '../../../scripts/lib/servers.mjs';
+import {
+  checkGivenServers,
+  deleteKeys,
+  GivenServerError,
+  queryServer,
+} from '../../../testkit/servers/given-servers.mjs';
+import { findRedisServer, startRedis } from '../../../testkit/servers/index.mjs';
 
 /** @typedef {typeof globalThis & { leaveSharedRedis?: () => Promise<void> }} Shared */
 

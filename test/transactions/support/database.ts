@@ -2,7 +2,7 @@ import { afterAll, beforeAll, beforeEach } from '@jest/globals';
 import type { Provider } from '@nestjs/common';
 import { holdLocksUntilCommit, LockService, type RedisLockModuleOptions } from 'nestjs-redis-lock';
 import { DataSource, EntitySchema, type DataSourceOptions, type EntityManager } from 'typeorm';
-import { startPostgres } from '../../../scripts/lib/servers.mjs';
+import { startPostgres } from '../../../testkit/servers/index.mjs';
 import type { NestFixture } from '../../nest/support/nest-fixture.js';
 import { emptyDatabase, type TestDatabase } from '../../support/mariadb.js';
 

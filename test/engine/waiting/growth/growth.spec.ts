@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { IS_FULL_RUN } from '../../../../scripts/lib/full-run.mjs';
+import { IS_FULL_RUN } from '../../../../testkit/full-run.mjs';
 import { SEED } from '../../../support/seed.js';
 import { VirtualFixture, type Backend } from '../../../support/virtual/virtual-fixture.js';
 import { runWorkload, type Cost } from './run-workload.js';

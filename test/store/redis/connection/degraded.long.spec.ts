@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
-import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
-import { REDIS_6_0, Service } from '../../../../scripts/lib/service-profiles.mjs';
-import { Cluster, startClusterNode } from '../../../../scripts/lib/topologies/index.mjs';
+import type { RedisServer } from '../../../../testkit/servers/index.mjs';
+import { REDIS_6_0, Service } from '../../../../testkit/network/service-profiles.mjs';
+import { Cluster, startClusterNode } from '../../../../testkit/topologies/index.mjs';
 import { connected } from '../../../support/connected.js';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection, timed } from '../../../support/outcomes.js';

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
-import { ask } from '../../../../scripts/lib/topologies/ask.mjs';
+import { ask } from '../../../../testkit/topologies/ask.mjs';
 import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
 import { connected } from '../../../support/connected.js';
 import { LockFixture } from '../../../support/lock-fixture.js';

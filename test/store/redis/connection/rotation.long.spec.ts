@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { Cluster } from 'ioredis';
 import type { LockClient, LockClientOptions, RedisCredentials } from 'nestjs-redis-lock';
-import { Network } from '../../../../scripts/lib/network.mjs';
-import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
-import { ask } from '../../../../scripts/lib/topologies/ask.mjs';
-import { startCluster, startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
+import { Network } from '../../../../testkit/network/network.mjs';
+import type { RedisServer } from '../../../../testkit/servers/index.mjs';
+import { ask } from '../../../../testkit/topologies/ask.mjs';
+import { startCluster, startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
 import { rotatePassword } from '../../../support/acl.js';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';

@@ -5,9 +5,9 @@ import { createServer, type AddressInfo, type Server, type Socket } from 'node:n
 import { createServer as createTlsServer } from 'node:tls';
 import { openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
 import { SENTINEL_DOWN } from '../../../../libs/redis-lock/src/store/redis/sentinel/sentinel-errors.js';
-import { Network } from '../../../../scripts/lib/network.mjs';
-import { askPatiently } from '../../../../scripts/lib/topologies/ask.mjs';
-import { startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
+import { Network } from '../../../../testkit/network/network.mjs';
+import { askPatiently } from '../../../../testkit/topologies/ask.mjs';
+import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { connected } from '../../../support/connected.js';
 import { rejection } from '../../../support/outcomes.js';

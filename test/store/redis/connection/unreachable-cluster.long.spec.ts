@@ -2,7 +2,7 @@ import { expect, jest, test } from '@jest/globals';
 import { Cluster } from 'ioredis';
 import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/cluster/cluster-connection.js';
 import { closeCluster, openCluster } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
-import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
+import type { RedisServer } from '../../../../testkit/servers/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection, timed } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';

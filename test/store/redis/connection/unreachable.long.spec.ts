@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
-import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
+import type { RedisServer } from '../../../../testkit/servers/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient, LockHandle } from 'nestjs-redis-lock';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
-import type { Network } from '../../../../scripts/lib/network.mjs';
+import type { Network } from '../../../../testkit/network/network.mjs';
 import { withFrozenClock } from '../../../support/frozen-clock.js';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';

@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
-import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
+import type { RedisServer } from '../../../../testkit/servers/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { connected } from '../../../support/connected.js';
 import { knownProblems } from '../../../client/health/until-health.js';

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient, LockHandle } from 'nestjs-redis-lock';
-import type { Network } from '../../../../scripts/lib/network.mjs';
+import type { Network } from '../../../../testkit/network/network.mjs';
 import { withFrozenClock } from '../../../support/frozen-clock.js';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { recordEvents, rejection } from '../../../support/outcomes.js';

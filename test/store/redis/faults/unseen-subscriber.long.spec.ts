@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startRedis, type RedisServer } from '../../../../scripts/lib/servers.mjs';
+import { startRedis, type RedisServer } from '../../../../testkit/servers/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer, newRedis } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';

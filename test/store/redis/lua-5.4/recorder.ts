@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { jest } from '@jest/globals';
 import { Redis } from 'ioredis';
-import { findLua54 } from '../../../../scripts/lib/find-binary.mjs';
+import { findLua54 } from '../../../../testkit/servers/find-binary.mjs';
 
 const RECORD = readFileSync(join(import.meta.dirname, 'record.lua'), 'utf8');
 

@@ -4,7 +4,7 @@ import { fencedWriteScript } from '../../../../libs/redis-lock/src/store/redis/f
 import { renewAllScript } from '../../../../libs/redis-lock/src/store/redis/scripts/renew.js';
 import { keepTraceScript, readTraceScript } from '../../../../libs/redis-lock/src/store/redis/scripts/trace.js';
 import { RedlockLockStore } from '../../../../libs/redis-lock/src/store/redlock/redlock.store.js';
-import { findLua54, findRedisServer } from '../../../../scripts/lib/find-binary.mjs';
+import { findLua54, findRedisServer } from '../../../../testkit/servers/find-binary.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeIf, uniquePrefix } from '../../../support/redis.js';
 import { digestsIn } from '../../../support/scripts.js';

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
-import { findRedisServer, findTwemproxy, startTwemproxy } from '../../../../scripts/lib/servers.mjs';
-import { ENVOY, Service } from '../../../../scripts/lib/service-profiles.mjs';
+import { findRedisServer, findTwemproxy, startTwemproxy } from '../../../../testkit/servers/index.mjs';
+import { ENVOY, Service } from '../../../../testkit/network/service-profiles.mjs';
 import { runDoctor } from '../../../cli/support/cli.js';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection } from '../../../support/outcomes.js';

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findBinary } from '../../../../scripts/lib/find-binary.mjs';
-import { findRedisServer } from '../../../../scripts/lib/servers.mjs';
+import { findBinary } from '../../../../testkit/servers/find-binary.mjs';
+import { findRedisServer } from '../../../../testkit/servers/index.mjs';
 import { describeIf } from '../../../support/redis.js';
 
 const openssl = findBinary('openssl');

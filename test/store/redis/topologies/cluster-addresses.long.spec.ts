@@ -1,8 +1,8 @@
 import { expect, jest, test } from '@jest/globals';
 import type { Cluster, ClusterOptions } from 'ioredis';
 import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/cluster/cluster-connection.js';
-import { ask } from '../../../../scripts/lib/topologies/ask.mjs';
-import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
+import { ask } from '../../../../testkit/topologies/ask.mjs';
+import { startCluster } from '../../../../testkit/topologies/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';

@@ -5,9 +5,9 @@ import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/c
 import { physicalKey } from '../../../../libs/redis-lock/src/store/redis/physical-key.js';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { renewScript } from '../../../../libs/redis-lock/src/store/redis/scripts/renew.js';
-import { startRedis } from '../../../../scripts/lib/servers.mjs';
-import { ask } from '../../../../scripts/lib/topologies/ask.mjs';
-import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
+import { startRedis } from '../../../../testkit/servers/index.mjs';
+import { ask } from '../../../../testkit/topologies/ask.mjs';
+import { startCluster } from '../../../../testkit/topologies/index.mjs';
 import { rejection } from '../../../support/outcomes.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { ClusterFixture } from '../../../support/cluster-fixture.js';

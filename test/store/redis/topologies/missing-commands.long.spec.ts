@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
-import { startCluster, startNodes, startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
-import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
+import { startCluster, startNodes, startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
+import type { RedisServer } from '../../../../testkit/servers/index.mjs';
 import { connected } from '../../../support/connected.js';
 import { describeWithRedisServer, newRedis } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';

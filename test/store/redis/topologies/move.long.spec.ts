@@ -4,7 +4,7 @@ import { currentTask } from 'nestjs-redis-lock/core';
 import { LiveFeed } from '../../../../libs/redis-lock/src/dashboard/feed/live-feed.js';
 import type { Frame } from '../../../../libs/redis-lock/src/dashboard/frames.js';
 import { Reporter } from '../../../../libs/redis-lock/src/dashboard/reporting/reporter.js';
-import { askPatiently as ask } from '../../../../scripts/lib/topologies/ask.mjs';
+import { askPatiently as ask } from '../../../../testkit/topologies/ask.mjs';
 import { refusals } from '../../../support/acl.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
 import { connected } from '../../../support/connected.js';

@@ -1,7 +1,7 @@
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock/core';
-import { Network } from '../../../../scripts/lib/network.mjs';
-import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
-import { askPatiently as ask } from '../../../../scripts/lib/topologies/ask.mjs';
+import { Network } from '../../../../testkit/network/network.mjs';
+import type { RedisServer } from '../../../../testkit/servers/index.mjs';
+import { askPatiently as ask } from '../../../../testkit/topologies/ask.mjs';
 import { documentedPermissions, makeUser } from '../../../support/acl.js';
 import type { ClientFixture } from '../../../support/client-fixture.js';
 import { waitFor } from '../../../support/wait-for.js';

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
-import { Network } from '../../../../scripts/lib/network.mjs';
-import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
+import { Network } from '../../../../testkit/network/network.mjs';
+import type { RedisServer } from '../../../../testkit/servers/index.mjs';
 import { ClientFixture } from '../../../support/client-fixture.js';
 import { describeWithRedisServer, newRedis } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startRedis, type RedisServer } from '../../../../scripts/lib/servers.mjs';
-import { startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
+import { startRedis, type RedisServer } from '../../../../testkit/servers/index.mjs';
+import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
 import { WorkerPool } from '../../../campaigns/history/worker-pool.js';
 import { describeWithRedisServer, newRedis, uniquePrefix } from '../../../support/redis.js';
 import { leftOf, waitFor } from '../../../support/wait-for.js';

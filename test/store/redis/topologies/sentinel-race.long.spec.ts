@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { Network } from '../../../../scripts/lib/network.mjs';
-import { startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
+import { Network } from '../../../../testkit/network/network.mjs';
+import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { ClientFixture } from '../../../support/client-fixture.js';

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import type { LockHandle } from 'nestjs-redis-lock/core';
-import { all, askPatiently, isInSync } from '../../../../scripts/lib/topologies/ask.mjs';
-import { startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
-import { until } from '../../../../scripts/lib/until.mjs';
+import { all, askPatiently, isInSync } from '../../../../testkit/topologies/ask.mjs';
+import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
+import { until } from '../../../../testkit/until.mjs';
 import { ClientFixture } from '../../../support/client-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { Crowd } from './crowd.js';

@@ -4,8 +4,8 @@ import { LockLostError, type LockClientOptions, type LockEvents } from 'nestjs-r
 import { once } from 'node:events';
 import { storeContract } from 'nestjs-redis-lock/testing';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
-import { Network } from '../../../../scripts/lib/network.mjs';
-import { startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
+import { Network } from '../../../../testkit/network/network.mjs';
+import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
 import { deferred, waitFor } from '../../../support/wait-for.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
 import { describeWithRedisServer, newRedis, uniquePrefix } from '../../../support/redis.js';

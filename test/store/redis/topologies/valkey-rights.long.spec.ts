@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { findValkeyServer, startRedis } from '../../../../scripts/lib/servers.mjs';
-import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
+import { findValkeyServer, startRedis } from '../../../../testkit/servers/index.mjs';
+import { startCluster } from '../../../../testkit/topologies/index.mjs';
 import { describeWithValkey } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';

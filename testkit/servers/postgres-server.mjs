@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { chown } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findPostgres } from './find-binary.mjs';
-import { run } from './run.mjs';
+import { run } from '../run.mjs';
 import { ServerProcess, startServer } from './server-process.mjs';
 
 /** PostgreSQL refuses to run as root, so it runs as `nobody` then. */

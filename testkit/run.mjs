@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { Janitor } from './janitor.mjs';
 
 /** The repository's root folder, so that scripts work from any working directory. */
-export const root = fileURLToPath(new URL('../../', import.meta.url));
+export const root = fileURLToPath(new URL('../', import.meta.url));
 
 const isWindows = process.platform === 'win32';
 

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
-import { ServerProcess, startServer } from '../server-process.mjs';
+import { ServerProcess, startServer } from '../servers/server-process.mjs';
 
-const app = fileURLToPath(new URL('../../../apps/flash-sale/dist/main.js', import.meta.url));
+const app = fileURLToPath(new URL('../../apps/flash-sale/dist/main.js', import.meta.url));
 
 /** @typedef {{ at: number, ran: boolean, tick?: number, attempt?: number, done?: boolean }} Firing */
 /** @typedef {{ indexHits: number, firings: Firing[] }} NodeStats see StatsService of the app */

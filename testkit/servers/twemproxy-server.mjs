@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { findTwemproxy } from './find-binary.mjs';
 import { freePort } from './free-port.mjs';
 import { ServerProcess, startServer } from './server-process.mjs';
-import { until } from './until.mjs';
+import { until } from '../until.mjs';
 
 /** @typedef {{ redisPort: number, password?: string }} TwemproxyOptions */
 

@@ -1,6 +1,6 @@
 import { ask } from './ask.mjs';
 
-/** @typedef {import('../server-process.mjs').ServerProcess} ServerProcess */
+/** @typedef {import('../servers/server-process.mjs').ServerProcess} ServerProcess */
 
 /**
  * @typedef {object} Member a node, as listed by CLUSTER NODES

@@ -1,5 +1,5 @@
 import { createPool } from 'mysql2/promise';
-import { queryServer } from '../given-servers.mjs';
+import { queryServer } from '../servers/given-servers.mjs';
 
 /** @typedef {Awaited<ReturnType<typeof createDatabase>>} Database */
 

@@ -2,7 +2,7 @@ import { until } from '../until.mjs';
 import { all, ask, askPatiently, isInSync } from './ask.mjs';
 import { idOf, viewOf } from './cluster-view.mjs';
 
-/** @typedef {import('../server-process.mjs').ServerProcess} ServerProcess */
+/** @typedef {import('../servers/server-process.mjs').ServerProcess} ServerProcess */
 
 export const slotCount = 16_384;
 

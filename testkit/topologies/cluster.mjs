@@ -1,11 +1,11 @@
-import { startRedis } from '../redis-server.mjs';
+import { startRedis } from '../servers/redis-server.mjs';
 import { until } from '../until.mjs';
 import { ask, isInSync } from './ask.mjs';
 import { idOf, owns, selfViews, viewOf } from './cluster-view.mjs';
 import { allSee, formCluster } from './form-cluster.mjs';
 import { diskless, stopAll, together } from './nodes.mjs';
 
-/** @typedef {import('../redis-server.mjs').RedisServer} RedisServer */
+/** @typedef {import('../servers/redis-server.mjs').RedisServer} RedisServer */
 
 /** A private Redis Cluster. Its methods query the reachable nodes, so they work while other nodes are down. */
 export class Cluster {
@@ -128,7 +128,7 @@ export class Cluster {
 /**
  * Starts a server in cluster mode, without joining it to a cluster.
  *
- * @param {Omit<import('../redis-server.mjs').StartRedisOptions, 'port'>} [options]
+ * @param {Omit<import('../servers/redis-server.mjs').StartRedisOptions, 'port'>} [options]
  */
 export function startClusterNode({ args = [], ...options } = {}) {
   // A master that loses its last slot remains a master.

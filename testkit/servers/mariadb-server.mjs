@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findMariadb } from './find-binary.mjs';
-import { run } from './run.mjs';
+import { run } from '../run.mjs';
 import { ServerProcess, startServer, userArgs } from './server-process.mjs';
 
 const database = 'flash_sale';
