@@ -4,12 +4,13 @@ import type { LockStore } from 'nestjs-redis-lock/store';
 import { LockFixture } from '../support/lock-fixture.js';
 import { describeWithRedis } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
+import { coreOf } from '../../libs/redis-lock/src/client/core-of.js';
 
 const KEEP = { keep: '1m' } as const;
 
 /** For commands that a working client doesn't send. No public member shows the store. */
 function storeOf(locks: LockClient): LockStore {
-  return (Reflect.get(locks, 'deps') as { store: LockStore }).store;
+  return coreOf(locks).deps.store;
 }
 
 describeWithRedis('The "keep" reservation of a shared hold', () => {

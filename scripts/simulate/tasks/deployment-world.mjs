@@ -2,6 +2,7 @@ import { ALONE, describe, isStillOurs, Violation } from '../ledger.mjs';
 import { World } from '../world/world.mjs';
 import { DeploymentLedger, SKEW_MS } from './deployment-ledger.mjs';
 import { EVENT } from '../events.mjs';
+import { coreOf } from '../core-of.mjs';
 
 /**
  * @typedef {import('../world/world.mjs').Node} Node
@@ -140,7 +141,7 @@ export class DeploymentWorld extends World {
       const { calm } = this.calls;
       // What `listTasks` does once it has scanned for the names.
       /** @type {import('nestjs-redis-lock').TaskStatus[]} */
-      const [status] = await Reflect.get(client, 'taskControl').describe([NAME]);
+      const [status] = await coreOf(client).taskControl.describe([NAME]);
       if (calm !== this.calls.calm || this.isOver) continue;
       this.trace?.add(`the monitor sees ${status?.health.state}`);
       this.calls.listed(status?.health.state);

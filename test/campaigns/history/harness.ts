@@ -7,6 +7,7 @@ import { newRedis, uniquePrefix } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { CriticalSection, type HoldRecord } from '../../../testkit/history/critical-section.mjs';
 import type { PatchedCopy } from './patched-copy.js';
+import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 export const KEY = 'order';
 
@@ -17,7 +18,7 @@ export interface Actor {
 }
 
 function engineOf(client: LockClient): object {
-  return Reflect.get(client, 'engine') as object;
+  return coreOf(client).engine;
 }
 
 /** Where clients of one copy of the library play a scenario under a prefix of their own. What they hold is recorded. */

@@ -1,6 +1,6 @@
 import type { LockClient, LockHealth, LockProblemReason } from 'nestjs-redis-lock';
-import type { LockEngine } from '../../../libs/redis-lock/src/engine/lock-engine.js';
 import { waitFor } from '../../support/wait-for.js';
+import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 /** Polls until the client's health has this status, and returns the health. */
 export async function untilHealth(client: LockClient, status: LockHealth['status']): Promise<LockHealth> {
@@ -20,5 +20,5 @@ export function reasonsOf({ problems }: Pick<LockHealth, 'problems'>): LockProbl
 
 /** The problems that a client knows of without sending a command. */
 export function knownProblems(client: LockClient): LockHealth['problems'] {
-  return (Reflect.get(client, 'engine') as LockEngine).health.problems();
+  return coreOf(client).engine.health.problems();
 }

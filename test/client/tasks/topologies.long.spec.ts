@@ -8,7 +8,7 @@ import { describeWithRedisServer, newRedis, LONG_COMMAND_TIMEOUT } from '../../s
 import { waitFor } from '../../support/wait-for.js';
 import { changeSchedules, COOLDOWN_WAS_CUT } from '../../support/change-schedules.js';
 import { dailyTask } from '../../support/daily-task.js';
-import { internalsOf } from '../../support/internals.js';
+import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 describeWithRedisServer('A task is retried by another node, listed and paused', () => {
   const fixture = ClientFixture.of(() => ({ commandTimeout: LONG_COMMAND_TIMEOUT }));
@@ -22,7 +22,7 @@ describeWithRedisServer('A task is retried by another node, listed and paused', 
     const attempts: number[] = [];
     const guarded = other.guard('export', () => attempts.push(currentTask().attempt), { attempts: 2, job: () => job });
     await waitFor(async () =>
-      (await internalsOf(other).deps.store.answers?.read('scheduler:export'))?.includes('lastSuccess'),
+      (await coreOf(other).deps.store.answers?.read('scheduler:export'))?.includes('lastSuccess'),
     );
     expect(await guarded.call(job)).toBeUndefined();
     const operator = fixture.client({ connection });

@@ -1,5 +1,5 @@
 import type { Duration, LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
-import type { LockStore } from 'nestjs-redis-lock/store';
+import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 export const KEY = 'order';
 
@@ -86,7 +86,7 @@ const readerInAGroup: Call = async (client, work, options, other) => {
 function afterALeaver(ttl: Duration): Call {
   return async (client, work, options, other) => {
     const leave = new AbortController();
-    const { store } = Reflect.get(client, 'deps') as { store: LockStore };
+    const { store } = coreOf(client).deps;
     const renew = store.renew.bind(store);
     store.renew = (commands) => (leave.abort(), renew(commands));
     client.run(KEY, () => undefined, { ttl, wait: '1h', signal: leave.signal }).catch(() => undefined);

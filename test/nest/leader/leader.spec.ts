@@ -17,6 +17,7 @@ import {
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
+import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 @Injectable()
 @Leader('feed', { ttl: '10s' })
@@ -102,7 +103,7 @@ describeWithRedis('@Leader', () => {
   ])('registers %s as a single candidate', async (_, providers) => {
     const app = await Test.createTestingModule({ imports: [fixture.lockModule()], providers }).compile();
     fixture.closeLater(() => app.close());
-    const elect = jest.spyOn(locksOf(app), 'elect');
+    const elect = jest.spyOn(coreOf(locksOf(app)), 'elect');
     await app.init();
     await elected(app.get(Feed));
     expect(elect).toHaveBeenCalledTimes(1);

@@ -4,6 +4,7 @@ import { Test } from '@nestjs/testing';
 import { Leader, LockService, RedisLockModule } from 'nestjs-redis-lock';
 import { sleep } from '../../support/link.js';
 import { advanceUntilSettled } from '../../support/no-time.js';
+import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 beforeEach(() => void jest.useFakeTimers({ now: 0, doNotFake: ['nextTick'] }));
 afterEach(() => void jest.useRealTimers());
@@ -23,7 +24,7 @@ test.each([
   class SlowModule {}
   const imports = [RedisLockModule.forRoot({ store: 'memory' }), SlowModule];
   const app = await Test.createTestingModule({ imports, providers: [Poller] }).compile();
-  const elect = jest.spyOn(app.get(LockService), 'elect');
+  const elect = jest.spyOn(coreOf(app.get(LockService)), 'elect');
   await Promise.all([app.init(), jest.advanceTimersByTimeAsync(30_000)]);
   await advanceUntilSettled(app.close());
   expect([terms, elect.mock.calls.length]).toEqual([[electedAt], 1]);

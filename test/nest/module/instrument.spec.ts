@@ -11,6 +11,7 @@ import { describeWithMariadb, describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { addInvoice, DatabaseFixture } from '../../transactions/support/database.js';
 import { NestFixture } from '../support/nest-fixture.js';
+import { ClientCore } from '../../../libs/redis-lock/src/client/client-core.js';
 
 describeWithRedis('With the instrument of @nestjs/observe', () => {
   const fixture = NestFixture.use();
@@ -23,7 +24,7 @@ describeWithRedis('With the instrument of @nestjs/observe', () => {
     fixture.closeLater(() => app.close());
     const locks = app.get(LockService);
     expect(types.isProxy(locks)).toBe(true);
-    const elect = jest.spyOn(LockService.prototype, 'elect');
+    const elect = jest.spyOn(ClientCore.prototype, 'elect');
     fixture.closeLater(() => elect.mockRestore());
     return { app: await app.init(), locks, elect };
   }

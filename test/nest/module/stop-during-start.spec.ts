@@ -12,6 +12,7 @@ import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { Logs } from '../support/nest-fixture.js';
+import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 const STARTUP = ['onModuleInit', 'onApplicationBootstrap'];
 const SHUTDOWN = ['onModuleDestroy', 'beforeApplicationShutdown', 'onApplicationShutdown'];
@@ -123,7 +124,7 @@ describeWithRedisServer('An application with a leader, tasks and the dashboard',
   test('starts nothing twice when a microservice repeats the startup hooks, as init() does on older Nests', async () => {
     const { app, logger } = await microservice();
     const locks = app.get(LockService);
-    const [hook, elect] = [jest.spyOn(locks, 'onApplicationBootstrap'), jest.spyOn(locks, 'elect')];
+    const [hook, elect] = [jest.spyOn(locks, 'onApplicationBootstrap'), jest.spyOn(coreOf(locks), 'elect')];
     await app.listen();
     await (app as NestMicroservice).registerModules();
     expect([hook.mock.calls.length, elect.mock.calls.length, logger.of('warn')]).toEqual([2, 1, []]);

@@ -3,14 +3,14 @@ import { CronTime } from 'cron';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { changeSchedules, COOLDOWN_WAS_CUT } from '../../support/change-schedules.js';
 import { RedlockServers } from './servers.js';
-import { internalsOf } from '../../support/internals.js';
+import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 describeWithRedisServer('Scheduled tasks on Redlock', () => {
   const servers = RedlockServers.use(3);
 
   test.each(['a tick', 'an interval'])('run %s once although the vote was split', async (kind) => {
     const locks = await servers.connectedClient();
-    const { store } = internalsOf(locks).deps;
+    const { store } = coreOf(locks).deps;
     const acquire = store.acquire.bind(store);
     // Two rivals each reach one server first. Like this client, they find no majority and withdraw.
     jest.spyOn(store, 'acquire').mockImplementationOnce(async (command) => {

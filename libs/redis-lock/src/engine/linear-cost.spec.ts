@@ -4,6 +4,7 @@ import type { LockClient } from '../client/lock-client.js';
 import { now } from '../shared/clock.js';
 import { LinkedList } from '../shared/linked-list.js';
 import { MemoryLockStore } from '../store/memory/memory.store.js';
+import { coreOf } from '../client/core-of.js';
 
 type Scenario = (count: number, client: () => LockClient) => Promise<unknown>;
 
@@ -15,7 +16,7 @@ const SCENARIOS: Record<string, Scenario> = {
   async 'holds that end during a shutdown'(count, client) {
     const locks = client();
     const held = await each(count, async (n) => locks.acquire(`k${n}`));
-    const waiting = locks.engine.shutdown.waitForCallers(now());
+    const waiting = coreOf(locks).engine.shutdown.waitForCallers(now());
     for (const lock of held) await lock.release();
     await waiting;
   },

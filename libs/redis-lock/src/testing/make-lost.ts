@@ -1,6 +1,7 @@
 import type { LockClient } from '../client/lock-client.js';
 import { LockKey } from '../client/key/lock-key.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
+import { coreOf } from '../client/core-of.js';
 
 /**
  * Takes a lock away from its holder, as a failover of Redis would. The store no longer has the lock under this owner,
@@ -18,10 +19,11 @@ import { LockArgumentError } from '../shared/lock.errors.js';
  */
 export async function makeLost(locks: LockClient, key: string | LockKey): Promise<void> {
   const name = LockKey.of(key);
-  const leases = locks.engine.holdsOf(name).map(({ lease }) => lease);
+  const { engine, deps } = coreOf(locks, 'makeLost');
+  const leases = engine.holdsOf(name).map(({ lease }) => lease);
   for (const lease of leases) {
     const { key: text, member, token, share } = lease;
-    await locks.deps.store.release({ key: text, member, token, share, minHoldMs: 0 });
+    await deps.store.release({ key: text, member, token, share, minHoldMs: 0 });
     // The lease may have been handed over in the meantime.
     lease.hold?.lose('taken');
   }

@@ -1,14 +1,8 @@
 import type { LockClientOptions } from '../client-options.js';
 import type { IdempotentOptions } from '../client/options/idempotent-options.js';
-import type { LockedWork } from '../client/running/lock-runner.js';
-import type { LockHandle } from '../engine/model/lock-handle.js';
-import { LockKey, type LockKeys } from '../client/key/lock-key.js';
-import type { LockOptions, RunOptions } from '../client/options/lock-options.js';
-import type { StartedRun } from '../client/running/coalescer.js';
-import type { TryRunResult } from '../client/running/try-run.js';
+import { CORE } from '../client/core-of.js';
+import type { RunOptions } from '../client/options/lock-options.js';
 import { LockService } from '../nest/service/lock.service.js';
-import type { LockSettings } from '../engine/model/settings.js';
-import type { ScopeHandle } from '../engine/holding/scope-handle.js';
 
 /** A recorded call. */
 export interface RecordedCall {
@@ -48,6 +42,11 @@ export class RecordingLockService extends LockService {
    */
   constructor(options: Omit<LockClientOptions, 'connection'> = {}) {
     super({ store: 'memory', ...options });
+    this[CORE].onCall = (method, all, given): void => {
+      const keys = all.map(({ text }) => text);
+      const template = all.map(({ template: each }) => each).join(', ');
+      this.recorded.push({ method, key: keys.join(', '), keys, template, options: { ...given } });
+    };
   }
 
   /** All calls in order, including those that didn't get the lock. Calls with an invalid key aren't recorded. */
@@ -63,63 +62,5 @@ export class RecordingLockService extends LockService {
   /** Forgets the recorded calls. Callers that hold or wait for a lock aren't affected. */
   reset(): void {
     this.recorded.length = 0;
-  }
-
-  override async run<T>(key: LockKeys, work: LockedWork<T>, options?: RunOptions): Promise<T> {
-    return super.run(this.record('run', key, options), work, options);
-  }
-
-  override async tryRun<T>(key: LockKeys, work: LockedWork<T>, options?: RunOptions): Promise<TryRunResult<T>> {
-    return super.tryRun(this.record('tryRun', key, options), work, options);
-  }
-
-  override async acquire(key: LockKeys, options?: LockOptions): Promise<LockHandle> {
-    return super.acquire(this.record('acquire', key, options), options);
-  }
-
-  /** @internal */
-  override async acquireOptional(key: LockKeys, options?: LockOptions): Promise<LockHandle> {
-    return super.acquireOptional(this.record('acquire', key, options), options);
-  }
-
-  /** @internal */
-  override async acquireTask(
-    key: LockKey,
-    options: LockOptions,
-    cooldown: (minHoldMs: number) => number,
-    overrides?: Partial<LockSettings>,
-  ): Promise<ScopeHandle> {
-    this.record('acquire', key, options);
-    return super.acquireTask(key, options, cooldown, overrides);
-  }
-
-  /** @internal */
-  override async startCoalesced<T>(
-    method: object,
-    key: LockKeys,
-    work: LockedWork<T>,
-    options: RunOptions,
-    optional: boolean,
-    locksObservable: boolean,
-  ): Promise<StartedRun<T>> {
-    return super.startCoalesced(method, this.record('acquire', key, options), work, options, optional, locksObservable);
-  }
-
-  override async tryAcquire(key: LockKeys, options?: LockOptions): Promise<LockHandle | null> {
-    return super.tryAcquire(this.record('tryAcquire', key, options), options);
-  }
-
-  override async idempotent<T>(key: string | LockKey, work: LockedWork<T>, options?: IdempotentOptions): Promise<T> {
-    this.record('idempotent', key, options);
-    return super.idempotent(key, work, options);
-  }
-
-  private record(method: RecordedCall['method'], key: LockKeys, options: RecordedCall['options'] = {}): LockKeys {
-    const named = LockKey.any(key);
-    const all = [named].flat();
-    const keys = all.map(({ text }) => text);
-    const template = all.map(({ template: each }) => each).join(', ');
-    this.recorded.push({ method, key: keys.join(', '), keys, template, options: { ...options } });
-    return named;
   }
 }

@@ -1,8 +1,8 @@
 import { afterEach, expect, test } from '@jest/globals';
-import { internalsOf } from '../../../support/internals.js';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
+import { coreOf } from '../../../../libs/redis-lock/src/client/core-of.js';
 
 describeWithRedisServer('A Redis that runs out of memory during the work', () => {
   const fixture = LockFixture.use();
@@ -20,7 +20,7 @@ describeWithRedisServer('A Redis that runs out of memory during the work', () =>
 
   test('lets a holder of permits leave after its members hash has expired', async () => {
     const client = fixture.client();
-    const { store } = internalsOf(client).deps;
+    const { store } = coreOf(client).deps;
     const member = { key: 'pool', member: 'a#1', share: { permits: 1, limit: 1 } };
     await store.acquire({ ...member, leaseMs: 60_000, withinMs: 10_000 });
     await fixture.redis.del(`${fixture.redisKey('pool')}:members`);

@@ -11,10 +11,10 @@ import { diskless } from '../../../../testkit/topologies/nodes.mjs';
 import { ClientFixture } from '../../../support/client-fixture.js';
 import { CommandLog } from '../../../support/command-log.js';
 import { connected } from '../../../support/connected.js';
-import { internalsOf } from '../../../support/internals.js';
 import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer, LONG_COMMAND_TIMEOUT, newRedis } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
+import { coreOf } from '../../../../libs/redis-lock/src/client/core-of.js';
 
 const REMEDY = 'If you removed them on purpose, restart the application or set "replicas: false"';
 const REFUSED = { code: 'LOCK_UNAVAILABLE', message: expect.stringContaining(REMEDY) };
@@ -375,7 +375,7 @@ describeWithRedisServer('A lock without the option "replicas"', () => {
     await Promise.all([busy, idle].map(connected));
     await replicaOf(master);
     await waitFor(async () => waitsDuring(master, async () => lockOnce(busy)));
-    await waitFor(() => internalsOf(idle).deps.store.defaultReplicas?.('order'));
+    await waitFor(() => coreOf(idle).deps.store.defaultReplicas?.('order'));
     expect(await waitsDuring(master, async () => lockOnce(idle))).toBe(1);
   });
 

@@ -10,6 +10,7 @@ import { printable } from '../../shared/printable.js';
 import { tasksText, taskText } from '../tasks/task-text.js';
 import { addCommand } from './command.js';
 import { addPause, addRemove, addResume, addRun } from './task-actions.js';
+import { coreOf } from '../../client/core-of.js';
 
 /** The states for which `--check` exits with 1. */
 const FAILING: readonly TaskHealth['state'][] = ['overdue', 'failed', 'missed'];
@@ -41,7 +42,7 @@ export function addTasks(program: Command): void {
       const maxRunMs = maxRun === undefined ? Infinity : parseDuration(maxRun, '--max-run', 'flags', RETENTION);
       const where = underPrefix(target.prefix);
       const tasks = await withClient(target, async (client) =>
-        name === undefined ? client.listTasks() : client.taskControl.describe([name]),
+        name === undefined ? client.listTasks() : coreOf(client).taskControl.describe([name]),
       );
       const [task] = tasks;
       const tooLong = tasks.flatMap((each) => {

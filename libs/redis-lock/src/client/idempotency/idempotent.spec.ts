@@ -1,12 +1,15 @@
 import { getEventListeners } from 'node:events';
 import { expect, jest, test } from '@jest/globals';
 import { createLockClient } from '../../create-lock-client.js';
+import { coreOf } from '../core-of.js';
 
 test("a call that is aborted during its first read doesn't wait for the reply", async () => {
   await using locks = createLockClient({ store: 'memory', commandTimeout: '10m' });
   const controller = new AbortController();
   let reply!: (text: undefined) => void;
-  jest.spyOn(locks.deps.store.answers!, 'read').mockReturnValueOnce(new Promise((resolve) => (reply = resolve)));
+  jest
+    .spyOn(coreOf(locks).deps.store.answers!, 'read')
+    .mockReturnValueOnce(new Promise((resolve) => (reply = resolve)));
   const call = locks.idempotent('a', () => 1, { signal: controller.signal });
   controller.abort();
   await expect(call).rejects.toMatchObject({ code: 'LOCK_ABORTED' });

@@ -17,6 +17,7 @@ import { toProcessRows } from './process-rows.js';
 import { FrameBuilder, type DashboardState } from './frame-builder.js';
 import { mergeTaskRows } from './task-rows.js';
 import { TaskPoller } from './task-poller.js';
+import { coreOf } from '../../client/core-of.js';
 
 /** The time between two frames, in ms. */
 const FRAME_MS = 500;
@@ -69,7 +70,7 @@ export class LiveFeed {
     });
     this.collector = new ReportCollector(
       randomUUID(),
-      client.deps.store.peers,
+      coreOf(client).deps.store.peers,
       reporter && ((request) => reporter.report(request)),
       () => this.openLocks.keys,
     );
@@ -81,7 +82,7 @@ export class LiveFeed {
       urgent: () => this.collector.waits.keys(),
     });
     this.tasks = new TaskPoller({
-      control: client.taskControl,
+      control: coreOf(client).taskControl,
       servers: () => this.collector.servers,
       reported: () => this.collector.reports.flatMap(({ tasks }) => tasks.map(({ key }) => key)),
     });
@@ -133,7 +134,7 @@ export class LiveFeed {
       for (const [viewer, viewerState] of this.viewers) this.sendFrame(viewer, viewerState, changes);
     } catch (error) {
       // A failure of the dashboard must not crash the process that holds the locks.
-      this.client.warnings.warn('DASHBOARD_FAILED', `The lock dashboard failed to refresh: ${inspect(error)}`, {
+      coreOf(this.client).warnings.warn('DASHBOARD_FAILED', `The lock dashboard failed to refresh: ${inspect(error)}`, {
         once: 'refresh',
       });
     }
@@ -174,7 +175,8 @@ export class LiveFeed {
   private problems(): string[] {
     const { lockPoller, tasks, client } = this;
     if (lockPoller.listing === 'failed') return [`Could not list the locks in Redis: ${lockPoller.error}`];
-    const problems = client.engine.health.problems().map(({ message }) => message);
+    const { health } = coreOf(client).engine;
+    const problems = health.problems().map(({ message }) => message);
     return tasks.error ? [...problems, `Could not read the tasks in Redis: ${tasks.error}`] : problems;
   }
 

@@ -7,6 +7,7 @@ import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
 import type { ListReply } from '../../store/lock-store.js';
 import type { Listing, LockRow } from '../frames.js';
+import { coreOf } from '../../client/core-of.js';
 
 /** The most locks that a page gets. */
 export const MAX_LOCKS = 1_000;
@@ -118,7 +119,7 @@ export class LockPoller {
 
   private async listPage(cursor: string | undefined): Promise<ListReply> {
     const { client } = this.deps;
-    return client.callStore('*', async (store) => requireAdmin(store, '*').list({ limit: PAGE_SIZE, cursor }), {
+    return coreOf(client).callStore('*', async (store) => requireAdmin(store, '*').list({ limit: PAGE_SIZE, cursor }), {
       once: true,
     });
   }

@@ -4,9 +4,9 @@ import type { DecoratedMethod } from '../locked/decorated-method.js';
 import { findDirectCaller } from '../locked/direct-callers.js';
 import { overridesOf } from '../locked/method-lock-registry.js';
 import type { LockService } from '../service/lock.service.js';
-import { isMock } from '../service/mocked-service.js';
 import { isHandler } from '../http/handler-kinds.js';
 import { servesTsRestContract } from './ts-rest.js';
+import { findCore } from '../../client/core-of.js';
 
 /** Refuses a call that bypasses a handler's interceptor, as those of a service, or of most packages for queues, do. */
 export class BypassCheck {
@@ -23,7 +23,7 @@ export class BypassCheck {
       isHandler(Reflect.get(target, name) as object) ||
       servesTsRestContract(target, name) ||
       findDirectCaller(target.constructor as Type, name);
-    this.warnings = isKnown || isMock(locks) ? undefined : locks.warnings;
+    this.warnings = isKnown ? undefined : findCore(locks)?.warnings;
   }
 
   /** Returns the error of a call that didn't come through the interceptor; undefined if the call may run. */

@@ -3,8 +3,8 @@ import { methodLocksOf } from '../locked/method-lock-registry.js';
 import { attachLockService, injectedService } from '../locked/wrap-method.js';
 import { providersIn } from '../service/discovery.js';
 import type { LockService } from '../service/lock.service.js';
-import { isMock } from '../service/mocked-service.js';
 import type { LockInstances } from './lock-instances.js';
+import { findCore } from '../../client/core-of.js';
 
 /** Gives their lock services to the providers from `useFactory` and `useValue`, into which Nest injects nothing. */
 export function serveUnbuiltProviders(modules: ModulesContainer, instances: LockInstances): void {
@@ -21,9 +21,9 @@ export function serveUnbuiltProviders(modules: ModulesContainer, instances: Lock
 
 function serve(provider: object, locks: LockService | undefined, name: string | undefined): void {
   try {
-    const own = injectedService(provider, name) as LockService | undefined;
+    const own = injectedService(provider, name);
     // Tests may pass one object to one application after another.
-    if (!own || (!isMock(own) && own.engine.shutdown.state === 'closed')) attachLockService(provider, locks, name);
+    if (!own || findCore(own)?.engine.shutdown.state === 'closed') attachLockService(provider, locks, name);
   } catch {
     // It's frozen, has no instance outside a request, or is a proxy whose traps throw there.
   }
