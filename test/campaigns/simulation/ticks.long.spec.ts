@@ -130,8 +130,8 @@ describe('The simulation of a scheduled task', () => {
     ],
     [
       'a run goes unrecorded without a fault',
-      'this.recordStore = new TaskRecordStore(locks, name);',
-      "this.recordStore = new TaskRecordStore(locks, name); for (const how of ['tryWrite', 'writeEnd']) { const write = this.recordStore[how].bind(this.recordStore); this.recordStore[how] = async (lock, record, ...rest) => record.runs[0]?.tick % 7 === 0 || write(lock, record, ...rest); }",
+      'this.storage = createStorage(locks, name);',
+      "this.storage = createStorage(locks, name); for (const how of ['write', 'writeEnd']) { const write = this.storage[how].bind(this.storage); this.storage[how] = async (lock, record, ...rest) => (rest[1] && record.runs[0]?.tick % 7 === 0) || write(lock, record, ...rest); }",
       /: silent: /,
       2,
     ],

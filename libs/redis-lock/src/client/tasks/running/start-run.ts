@@ -3,7 +3,7 @@ import type { ScopeHandle } from '../../../engine/holding/scope-handle.js';
 import { elapsedSince } from '../../../shared/clock.js';
 import { LockBusyError, LockShutdownError } from '../../../shared/lock.errors.js';
 import { time } from '../../../shared/time.js';
-import { BRIEF_LOCK } from '../storage/stored-records.js';
+import { BRIEF_LOCK } from '../storage/brief-lock.js';
 import { withStart } from '../data/recorded-runs.js';
 import { isSameRecord, type TaskRecord } from '../data/task-record.js';
 import { decide } from '../rules/decide.js';

@@ -13,7 +13,8 @@ import type { RunRequest, TaskPolicy } from '../rules/model.js';
 import { retryOnSplitVote } from './split-vote.js';
 import type { TaskDefinition } from '../task-definition.js';
 import { tickKey } from '../data/task-keys.js';
-import { BRIEF_LOCK, TaskRecordStore } from '../storage/stored-records.js';
+import { BRIEF_LOCK } from '../storage/brief-lock.js';
+import { StoredRecords } from '../storage/stored-records.js';
 import { isRunning } from '../data/task-record.js';
 import { cooldownFor, type Timing } from '../data/tick-timing.js';
 
@@ -156,8 +157,8 @@ export class TaskLocks {
     const isBrief = found
       ? found.holder !== COOLDOWN_HOLDER && found.remainingMs <= BRIEF_LOCK.ttlMs
       : this.recordUpdates > 0;
-    if (!isBrief || !locks.deps.store.answers) return false;
-    return (await new TaskRecordStore(locks, task.name).read())?.record.runs.some(isRunning) === false;
+    if (!isBrief || !this.policy.storeKeepsRecords) return false;
+    return (await new StoredRecords(locks, task.name).read())?.record.runs.some(isRunning) === false;
   }
 
   async inspectTask(): Promise<LockState> {

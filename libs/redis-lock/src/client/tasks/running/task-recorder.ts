@@ -5,7 +5,8 @@ import type { LockRunner } from '../../running/lock-runner.js';
 import type { ScheduleConflict } from '../cron/schedule-conflict.js';
 import type { ScheduleDeclaration } from '../cron/schedule-declaration.js';
 import { NO_SETTINGS } from '../data/task-settings.js';
-import { TaskRecordStore } from '../storage/stored-records.js';
+import { createStorage } from '../storage/choose-storage.js';
+import type { TaskStorage } from '../storage/task-storage.js';
 import { latestDeclared, NO_STATE, type TaskState } from '../data/task-state.js';
 import { canRetry, type DueRun } from './task-locks.js';
 import type { TaskPolicy } from '../rules/model.js';
@@ -33,19 +34,19 @@ interface RecorderDeps {
  * without these options runs even if the store can't keep a record.
  */
 export class TaskRecorder {
-  private readonly recordStore: TaskRecordStore;
+  private readonly storage: TaskStorage;
 
   constructor(
     private readonly locks: LockRunner,
     private readonly name: string,
     private readonly deps: RecorderDeps,
   ) {
-    this.recordStore = new TaskRecordStore(locks, name);
+    this.storage = createStorage(locks, name);
   }
 
   /** @throws LockUnavailableError */
   async read(): Promise<TaskState> {
-    const state = (await this.recordStore.read()) ?? NO_STATE;
+    const state = (await this.storage.read()) ?? NO_STATE;
     this.deps.conflict.compare(latestDeclared(state));
     this.deps.declaration.noteExpected(state);
     this.deps.reporter.reportRecord(state.record, state.settings);
@@ -70,8 +71,7 @@ export class TaskRecorder {
   /** Writes the record, with this node's schedule. */
   async write(lock: ScopeHandle, changed: TaskRecord): Promise<TaskRecord> {
     const { record, neededMs } = this.withSchedule(changed);
-    if (this.deps.policy.needsRecord) await this.recordStore.write(lock, record, neededMs);
-    else await this.recordStore.tryWrite(lock, record, neededMs);
+    await this.storage.write(lock, record, neededMs, !this.deps.policy.needsRecord);
     this.onWritten(lock, record);
     return record;
   }
@@ -103,7 +103,7 @@ export class TaskRecorder {
     let isSuccess = !failure;
     try {
       const { record: scheduled, neededMs } = this.withSchedule(ended);
-      const outcome = await this.recordStore.writeEnd(lock, scheduled, neededMs, !policy.needsRecord);
+      const outcome = await this.storage.writeEnd(lock, scheduled, neededMs, !policy.needsRecord);
       this.onWritten(lock, scheduled);
       return outcome === 'stored' || outcome === 'failed';
     } catch (cause) {
@@ -135,13 +135,13 @@ export class TaskRecorder {
    * @throws LockBusyError, and the other errors of `acquire`.
    */
   async declare(state: TaskState, at: number, mustDeclare: boolean, stoppedAt = 0): Promise<void> {
-    const { policy, declaration, staysRemoved, inherited } = this.deps;
+    const { declaration, staysRemoved, inherited } = this.deps;
     const declared = (mustDeclare || declaration.isNewerThan(latestDeclared(state), at)) && {
       declared: declaration.own(at),
     };
     const stopped = stoppedAt > (state.settings.stoppedAt ?? 0) && { stoppedAt };
-    if (!policy.storeKeepsRecords || !(declared || stopped) || (state === NO_STATE && staysRemoved())) return;
-    await this.recordStore.changeSettings((settings) => {
+    if (!this.storage.changeSettings || !(declared || stopped) || (state === NO_STATE && staysRemoved())) return;
+    await this.storage.changeSettings((settings) => {
       // The task was removed since the state was read.
       if (settings === NO_SETTINGS && state.settings !== NO_SETTINGS && staysRemoved()) return settings;
       declaration.noteExpected({ ...state, settings });
