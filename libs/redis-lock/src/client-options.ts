@@ -2,7 +2,7 @@ import type { LockLogger } from './shared/logger.js';
 import type { LockWarningActions } from './shared/warning-option.js';
 import type { LockTelemetry } from './shared/telemetry.js';
 import type { LockClientDefaults } from './client/options/lock-options.js';
-import type { DefaultsOrText } from './client/options/defaults-or-text.js';
+import type { OrText, WithText } from './shared/env-values.js';
 import type { ConnectionOrText } from './store/redis/options/connection-from-env.js';
 import type { LockStore } from './store/lock-store.js';
 import type { RedisCredentialsProvider } from './store/redis/login/credentials.js';
@@ -66,3 +66,14 @@ export interface LockClientConfig
   /** Redlock: an odd number of independent Redis servers, at least 3. */
   nodes?: (RedisConnectionSource | ConnectionOrText)[] | undefined;
 }
+
+/** Lets the options inside a value be strings, such as `drain` in `shutdown: { drain }`. */
+type WithNestedText<Value> = Value extends object ? WithText<Value> : Value;
+
+/** The defaults of a client, with strings allowed, as they come from environment variables. */
+type DefaultsOrText = {
+  [Name in keyof LockClientDefaults]:
+    | (Name extends 'backoff' | 'shutdown' ? never : OrText<never>)
+    | WithNestedText<LockClientDefaults[Name]>
+    | undefined;
+};

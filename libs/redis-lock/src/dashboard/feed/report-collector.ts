@@ -11,7 +11,11 @@ import {
   type Report,
   type Waits,
 } from '../reporting/messages.js';
-import { isValidReport } from './validate-report.js';
+import { TASK_PREFIX } from '../../client/tasks/data/task-keys.js';
+import { mergeHotKeys } from '../reporting/hot-key-log.js';
+import { sumByTemplate } from './activity-totals.js';
+import { toProcessRows } from './process-rows.js';
+import { mergeTaskRows } from './task-rows.js';
 
 /** The shortest time between two requests, in ms. */
 const MIN_POLL_MS = 1_000;
@@ -158,4 +162,18 @@ function groupWaitsByKey(reports: readonly Report[]): Map<string, Map<string, Wa
     byKey.set(each.key, (byKey.get(each.key) ?? new Map<string, Waits>()).set(id, each));
   }
   return byKey;
+}
+
+/**
+ * Whether a page can show a report. Any Redis client may publish anything, and one bad report must not break the rest.
+ */
+function isValidReport(report: Report): boolean {
+  try {
+    JSON.stringify([toProcessRows([], [report]), mergeTaskRows(new Map(), [report]), mergeHotKeys(report.hotKeys)]);
+    sumByTemplate(report.points);
+    if (!report.tasks.every(({ key }) => key.startsWith(TASK_PREFIX))) return false;
+    return Object.values(report.events).every((events) => events.every(({ at }) => typeof at === 'number'));
+  } catch {
+    return false;
+  }
 }
