@@ -15,7 +15,7 @@ const logsOf = (value: unknown): string[] => [inspect(value), JSON.stringify(val
 function copyOf<T>(value: T, depth: number): T {
   if (depth === 0 || typeof value !== 'object' || value === null) return value;
   const fields = Object.entries(value).map(([name, each]: [string, unknown]) => [name, copyOf(each, depth - 1)]);
-  return Object.setPrototypeOf(Object.fromEntries(fields), Reflect.getPrototypeOf(value)) as T;
+  return Object.setPrototypeOf({ ...value, ...Object.fromEntries(fields) }, Reflect.getPrototypeOf(value)) as T;
 }
 
 test('a released handle shows as not held, although the lock around it is', async () => {

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { Readable, type Writable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { describe, expect, jest, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { applyDecorators, Controller, Get, GoneException, Res, StreamableFile, UseGuards } from '@nestjs/common';
 import type { ExecutionContext } from '@nestjs/common';
 import { ExternalContextCreator } from '@nestjs/core';
@@ -212,22 +212,5 @@ describeWithRedis('The end of a request', () => {
       return app.get(ExternalContextCreator).create(reports, reports[name], name)(req, response);
     };
     expect([await call(), await call()]).toEqual([1, 1]);
-  });
-
-  test("releases a test's stub of a handle", async () => {
-    @Controller()
-    class Reports {
-      @Get()
-      @LockedHandler(KEY)
-      report(@Res() response: Parameters<Act>[0]) {
-        response.send('report');
-      }
-    }
-    const server = await fixture.server({ controllers: [Reports] });
-    const release = jest.fn(async () => 'released');
-    const stub = { signal: new AbortController().signal, run: (work: () => unknown) => work(), release };
-    jest.spyOn(server.locks, 'acquire').mockResolvedValue(stub as never);
-    expect((await server.get('/')).text).toBe('report');
-    await waitFor(() => release.mock.calls.length === 1);
   });
 });

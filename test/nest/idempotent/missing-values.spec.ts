@@ -1,7 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { Controller, GoneException, Post, type Type } from '@nestjs/common';
-import { Idempotent, IdempotentHandler, lockKey, LockService } from 'nestjs-redis-lock';
-import { attachLocks } from 'nestjs-redis-lock/testing';
+import { Controller, Post, type Type } from '@nestjs/common';
+import { Idempotent, IdempotentHandler, lockKey } from 'nestjs-redis-lock';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture, type ServerSetup } from '../support/nest-fixture.js';
@@ -173,17 +172,5 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect(await pay({ configure })).toEqual([500, false]);
     expect(warnings()).toEqual([expect.stringMatching(/^\[SCOPE_WITHOUT_USER].*"shop:pay:<user.id>"/)]);
     expect(await pay({ configure, lock: { warnings: { SCOPE_WITHOUT_USER: 'off' } } })).toEqual([201, true]);
-  });
-
-  test('reaches a stubbed service although the scope has no value', async () => {
-    const useValue = { idempotent: async () => Promise.reject(new GoneException()) };
-    const controllers = [checkoutWith('pay:<user.id?>')];
-    const { url } = await fixture.server({ controllers, providers: [{ provide: LockService, useValue }] });
-    expect((await fetch(url, { method: 'POST', headers: { 'idempotency-key': 'a' } })).status).toBe(410);
-  });
-
-  test('works with a stubbed service', async () => {
-    const orders = attachLocks(new Orders(), { idempotent: async () => 'stub' } as never);
-    expect(await orders.both(null)).toBe('stub');
   });
 });

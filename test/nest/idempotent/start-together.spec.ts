@@ -20,6 +20,7 @@ import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 import type { TestServer } from '../support/test-server.js';
 import { oneRoute } from './one-route.js';
 import { postInOneTurn } from './one-turn.js';
+import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 /** A library that keeps a value for each request. */
 interface Context {
@@ -84,8 +85,8 @@ describeWithRedis('Idempotent requests of one turn of the event loop', () => {
       const steps: string[] = [];
       const Route = oneRoute(() => 'paid', [onArrival((request) => steps.push(`${userOf(request)} arrives`))]);
       const server = await fixture.server({ platform, controllers: [Route] });
-      const idempotent = server.locks.idempotent.bind(server.locks);
-      jest.spyOn(server.locks, 'idempotent').mockImplementation(async (key, work, options) => {
+      const idempotent = coreOf(server.locks).idempotent.bind(coreOf(server.locks));
+      jest.spyOn(coreOf(server.locks), 'idempotent').mockImplementation(async (key, work, options) => {
         steps.push(`${String(key).at(-1)} goes on`);
         return idempotent(key, work, options);
       });
@@ -201,11 +202,11 @@ describeWithRedis('Idempotent requests of one turn of the event loop', () => {
     expect([responses.map(({ status }) => status), Route.runs]).toEqual([[201, 201], 1]);
   });
 
-  test('reach a mocked LockService, which has no store', async () => {
+  test('are refused with a mocked LockService, even if its method is stubbed', async () => {
     const providers = [
       { provide: LockService, useValue: { idempotent: async () => Promise.reject(new GoneException()) } },
     ];
     const server = await fixture.server({ providers, controllers: [oneRoute(() => 'paid')] });
-    expect(await postInOneTurn([{ server, user: 'A' }])).toMatchObject([{ status: 410 }]);
+    expect(await postInOneTurn([{ server, user: 'A' }])).toMatchObject([{ status: 500 }]);
   });
 });

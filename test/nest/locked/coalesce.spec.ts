@@ -234,9 +234,9 @@ describeWithRedis('@Locked with coalesce', () => {
     await busy.release();
   });
 
-  test('reports a mocked service', async () => {
+  test('reports a mocked service', () => {
     const accounts = attachLocks(new Accounts(new Backend()), {} as LockService);
-    expect(await rejection(accounts.peek(7, 'a'))).toMatchObject({ message: expect.stringContaining('is a mock') });
+    expect(() => accounts.peek(7, 'a')).toThrow('is a mock');
   });
 
   test('rejects a call whose key function returns several keys', async () => {

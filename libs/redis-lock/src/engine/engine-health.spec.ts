@@ -1,4 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
+import { coreOf } from '../client/core-of.js';
 import type { LockClient } from 'nestjs-redis-lock';
 import { MemoryFixture, outcomeOf } from '../../../../test/support/memory-fixture.js';
 import type { EngineHealth } from './engine-health.js';
@@ -8,7 +9,7 @@ describe('The health of a client', () => {
   const never = async (): Promise<never> => new Promise<never>(() => undefined);
 
   function known(client: LockClient): EngineHealth {
-    return (client as unknown as { engine: { health: EngineHealth } }).engine.health;
+    return coreOf(client).engine.health;
   }
 
   test('is up whenever the store replies, if the store has no health check', async () => {

@@ -2,6 +2,7 @@ import { getEventListeners } from 'node:events';
 import { describe, expect, jest, test } from '@jest/globals';
 import fc from 'fast-check';
 import { isLockError, type LockClient } from 'nestjs-redis-lock/core';
+import { coreOf } from '../core-of.js';
 import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
 import { advanceUntilSettled } from '../../../../../test/support/no-time.js';
 import { recordEvents } from '../../../../../test/support/outcomes.js';
@@ -146,6 +147,6 @@ describe('coalesce, with random arrivals, errors and aborts on two nodes', () =>
 /** The keys for which a client still has a run. No public member shows them. */
 function runsKeptBy(client: LockClient): string[] {
   type Runs = Record<'pendingByKey' | 'runningByKey', Map<string, unknown>>;
-  const runs = (Reflect.get(client, 'coalescers') as WeakMap<object, Runs>).get(client);
+  const runs = (Reflect.get(coreOf(client), 'coalescers') as WeakMap<object, Runs>).get(coreOf(client));
   return runs ? [...runs.pendingByKey.keys(), ...runs.runningByKey.keys()] : [];
 }
