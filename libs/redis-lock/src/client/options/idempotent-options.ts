@@ -1,6 +1,7 @@
 import { parseDuration, RETENTION, type Duration } from '../../shared/duration.js';
 import type { AccessOptions, LockOptions } from './lock-options.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
+import { METHOD_SETTINGS } from './lock-settings.js';
 import { assertAllowedAt } from './option-table.js';
 import { throwInvalidOption, assertOptionsObject, type Subject } from '../../shared/invalid-option.js';
 
@@ -46,6 +47,8 @@ export function splitIdempotentOptions(
 ): ResultSettings & { readonly lockOptions: LockOptions } {
   assertOptionsObject(options, subject);
   const { keep = DEFAULT_KEEP_MS, maxBytes = DEFAULT_MAX_BYTES, ...lockOptions } = options;
+  // A rest leaves out what is hidden.
+  if (METHOD_SETTINGS in options) Reflect.set(lockOptions, METHOD_SETTINGS, options[METHOD_SETTINGS]);
   assertAllowedAt(lockOptions, 'idempotent', subject);
   if (!Number.isSafeInteger(maxBytes) || maxBytes < 1 || maxBytes > MAX_BYTES_LIMIT) {
     throwInvalidOption('maxBytes', maxBytes, `a whole number from 1 to ${MAX_BYTES_LIMIT}`, subject);
