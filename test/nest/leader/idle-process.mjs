@@ -2,8 +2,10 @@
 import { NestFactory } from '@nestjs/core';
 import { Leader, RedisLockModule } from 'nestjs-redis-lock';
 
+let elections = 0;
+
 class Poller {
-  elected = new Promise((resolve) => (this.onElected = resolve));
+  elected = new Promise((resolve) => (this.onElected = () => resolve(++elections)));
 
   async onApplicationBootstrap() {
     if (process.argv[2] === 'fails') throw new Error('The database is down');
@@ -16,6 +18,12 @@ const root = { module: class {}, imports: [RedisLockModule.forRoot({ store: 'mem
 const began = performance.now();
 const outcome = await NestFactory.createApplicationContext(root, { logger: false, abortOnError: false }).then(
   async (app) => app.close().then(() => 'started'),
-  () => 'failed',
+  () => {
+    process.exitCode = 1;
+    return 'failed';
+  },
 );
-process.on('exit', () => process.stdout.write(JSON.stringify({ outcome, ms: performance.now() - began })));
+process.on('exit', () => {
+  process.exitCode = 0;
+  process.stdout.write(JSON.stringify({ outcome, elections, ms: performance.now() - began }));
+});

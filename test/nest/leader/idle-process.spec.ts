@@ -4,15 +4,15 @@ import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
 
 test.each([
-  ['fails', 'failed'],
-  ['awaits a leader', 'started'],
+  ['fails', { outcome: 'failed', elections: 0 }],
+  ['awaits a leader', { outcome: 'started', elections: 1 }],
 ])(
   'an idle process whose bootstrap hook %s does not sit out the 10 s before an election',
   async (hook, expected) => {
     const script = fileURLToPath(new URL('idle-process.mjs', import.meta.url));
     const { stdout } = await promisify(execFile)(process.execPath, [script, hook]);
-    const { outcome, ms } = JSON.parse(stdout) as { outcome: string; ms: number };
-    expect(outcome).toBe(expected);
+    const { ms, ...outcome } = JSON.parse(stdout) as { ms: number };
+    expect(outcome).toEqual(expected);
     expect(ms).toBeLessThan(10_000);
   },
   60_000,

@@ -200,6 +200,15 @@ describeWithRedis('A task that can never run', () => {
     await expect(app.init()).rejects.toThrow(neverRuns('another @Cron is named "nightly"'));
   });
 
+  test("is refused if its @Interval is beyond Node's timers", async () => {
+    class Reports {
+      @Interval(2 ** 31)
+      @CronLocked('archive')
+      async write(): Promise<void> {}
+    }
+    await expect(start([Reports])).rejects.toThrow('above 24.8 days every millisecond. Use @Cron.');
+  });
+
   test('is refused if its provider is request-scoped, unless it is disabled', async () => {
     await expect(start([reports({}, {}, Scope.REQUEST)])).rejects.toThrow(neverRuns('request-scoped'));
     await expect(start([reports({}, { disabled: true }, Scope.REQUEST)])).resolves.toBeDefined();

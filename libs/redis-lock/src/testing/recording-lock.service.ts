@@ -6,7 +6,7 @@ import { LockService } from '../nest/service/lock.service.js';
 
 /** A recorded call. */
 export interface RecordedCall {
-  /** The method that was called. Lock decorators call `acquire`, and idempotency decorators call `idempotent`. */
+  /** The method that was called. Lock decorators count as `acquire`, and idempotency decorators as `idempotent`. */
   readonly method: 'run' | 'tryRun' | 'acquire' | 'tryAcquire' | 'idempotent';
   /** The key. Several keys are joined by `, `. */
   readonly key: string;

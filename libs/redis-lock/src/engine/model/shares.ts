@@ -33,6 +33,8 @@ export function deadlockReason(held: Share | undefined, wanted: Share | undefine
     );
   }
   if (held.permits + wanted.permits <= wanted.limit) return undefined;
+  if (isWriter(held))
+    return 'a read with "reentrant: false" would wait for the write lock around it. Remove that option';
   return (
     `a nested call needs ${wanted.permits} more permits while holding ${held.permits}, but the limit is ` +
     `${wanted.limit}. Take them all at once with "take"`
