@@ -109,7 +109,7 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect(await rejection(orders.optional('ann'))).toMatchObject(REFUSED);
   });
 
-  test.each(['pay:undefined', 'undefined:7', 'pay:{undefined}:7', 'pay-undefined', 'undefined'])(
+  test.each(['pay:undefined', 'undefined:7', 'pay:{undefined}:7', 'pay-undefined', 'undefined', 'pay:[object Object]'])(
     'refuses each call whose key function returns %j',
     async (key) => {
       const orders = await start();
@@ -118,11 +118,21 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
   );
 
   test('finds the stored results under their keys once the code is turned off', async () => {
-    await fixture.client().idempotent('pay:undefined', () => 'stored');
+    await fixture.client({ warnings: { IDEMPOTENT_VALUE_MISSING: 'off' } }).idempotent('pay:undefined', () => 'stored');
     const lock = { warnings: { IDEMPOTENT_VALUE_MISSING: 'off' } } as const;
     const orders = (await fixture.module({ providers: [Orders], lock })).get(Orders);
     expect(await orders.computed('pay:undefined')).toBe('stored');
   });
+
+  test.each(['ann:undefined', 'ann:[object Object]', 'ann:[object Promise]:7'])(
+    'refuses %j in locks.idempotent too',
+    async (key) => {
+      let runs = 0;
+      const error = await rejection(fixture.client().idempotent(key, () => ++runs));
+      expect(error).toMatchObject({ warning: 'IDEMPOTENT_VALUE_MISSING', message: expect.not.stringContaining('ann') });
+      expect(runs).toBe(0);
+    },
+  );
 
   test('accepts a value that merely contains "undefined", and lockKey rejects a missing value', async () => {
     const orders = await start();
