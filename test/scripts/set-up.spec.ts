@@ -7,13 +7,13 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { accepts } from './accepts.js';
 import { waitFor } from '../support/wait-for.js';
 
-const SCRIPTS = new URL('../../scripts/', import.meta.url);
+const ROOT = new URL('../../', import.meta.url);
 
 /** A set-up whose program starts another that never ends, as an `npm ci` that has much to do. The port where it listens is in `<name>.port`. */
 const SET_UP = `
-  import { oneAtATime } from '${new URL('setup/one-at-a-time.mjs', SCRIPTS).href}';
-  import { Janitor } from '${new URL('lib/janitor.mjs', SCRIPTS).href}';
-  import { run } from '${new URL('lib/run.mjs', SCRIPTS).href}';
+  import { oneAtATime } from '${new URL('scripts/setup/one-at-a-time.mjs', ROOT).href}';
+  import { Janitor } from '${new URL('testkit/janitor.mjs', ROOT).href}';
+  import { run } from '${new URL('testkit/run.mjs', ROOT).href}';
   const [name] = process.argv.slice(1);
   const program = \`const server = require('net').createServer().listen(0, '127.0.0.1', () =>
     require('fs').writeFileSync(process.argv[1], String(server.address().port)));\`;
