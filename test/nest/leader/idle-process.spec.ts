@@ -5,6 +5,7 @@ import { expect, test } from '@jest/globals';
 
 test.each([
   ['fails', { outcome: 'failed', elections: 0 }],
+  ['awaits a leader under a preset exit code', { outcome: 'started', elections: 1 }],
   ['awaits a leader', { outcome: 'started', elections: 1 }],
 ])(
   'an idle process whose bootstrap hook %s does not sit out the 10 s before an election',
