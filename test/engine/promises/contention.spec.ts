@@ -152,6 +152,25 @@ describe.each<Backend>(['redis', 'memory'])('On %s,', (backend) => {
   });
 });
 
+describe('A caller of a semaphore whose wait ends between two holders', () => {
+  const fixture = VirtualFixture.use();
+
+  test.each([10, 15, 20, 25, 30, 35, 40])(
+    "doesn't blame Redis if the permits come back %d ms before",
+    async (early) => {
+      const [client, other] = [fixture.client(), fixture.client()];
+      const pool = { permits: 3, take: 2, renew: false } as const;
+      const [held] = await Promise.all([other.acquire('pool', pool), client.isLocked('connected')]);
+      fixture.latency = 10;
+      void fixture.sleep(1_000 - early).then(async () => held.release());
+      const calls = [1, 2, 3, 4].map(async () => client.run('pool', () => 'ran', { ...pool, wait: '1s' }));
+      const ends = await Promise.all(calls.map(async (call) => call.catch((error: { code: string }) => error.code)));
+      expect(ends.filter((end) => end !== 'ran' && end !== 'LOCK_TIMEOUT')).toEqual([]);
+      expect(ends.at(-1)).toBe('LOCK_TIMEOUT');
+    },
+  );
+});
+
 describe.each<Backend>(['redis', 'redlock'])('On %s, a lock on several keys', (backend) => {
   const fixture = VirtualFixture.use(backend);
 
