@@ -4,6 +4,6 @@ import type { Patch } from './patched-copy.js';
 export const REFUSAL_MUTANTS = {
   noResultWhenFull: { find: "redis.pcall('HDEL', KEYS[lock], '')", put: '' },
   resultSentOnce: { find: 'await onFailure(error)', put: 'await Promise.reject(error)' },
-  endOfRunSentOnce: { find: 'deps.store.answers && !this.isRefused', put: 'false' },
+  endOfRunSentOnce: { find: 'if (!this.isRefused)', put: 'if (false)' },
   nothingLogged: { find: "this.warnings.warn('REDIS_REFUSING',", put: 'void (' },
 } satisfies Record<string, Patch>;

@@ -29,6 +29,15 @@ describe.each([{}, { attempts: 2 }, { catchUp: '10m' } as const])('the option wh
     expect(nodes.runs).toEqual([[TICK + HOUR, 1]]);
   });
 
+  test('reports the ticks of a frequent task too, each once, while it is false on every node', async () => {
+    for (const _ of [1, 2]) nodes.start({ ...options, cronTime: '*/20 * * * * *', when: never });
+    await nodes.until(30 * MINUTE);
+    const ticks = nodes.problems.map(({ tick = 0 }) => tick);
+    expect(ticks).toEqual([...new Set(ticks)].toSorted((one, other) => one - other));
+    expect(ticks.at(-1)).toBeGreaterThan(Date.now() - 13 * MINUTE);
+    expect(nodes.problems.every(({ kind }) => kind === 'missed')).toBe(true);
+  });
+
   test.each([
     ['throws', (): boolean => JSON.parse('') as boolean, 'failed'],
     ['is async', (async () => true) as never, 'synchronously'],

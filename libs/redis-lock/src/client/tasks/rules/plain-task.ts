@@ -40,6 +40,7 @@ function decideCheck(facts: CheckFacts): CheckDecision {
   const { isRunningElsewhere, isBehind, unexplained } = audit(facts, view);
   const watchUntil = watchRunUntil(facts);
   const hasCrashed = lock?.status === 'free';
+  if (!isRunningElsewhere && isLeftUndone(facts, view)) return { action: 'lock', watchUntil };
   if (hasCrashed || unexplained !== undefined)
     return { action: isTimeToReport(view, unexplained, readAt) ? 'lock' : 'wait', watchUntil };
   // Only the running node knows that its run is alive, so that node advances the cursor past the ticks during the run.
@@ -71,6 +72,12 @@ function audit(facts: CheckFacts, view: ScheduleView): Audit {
  */
 function isTimeToReport({ next }: ScheduleView, unexplained: number | undefined, now: number): boolean {
   return now - (unexplained ?? 0) >= MISSED_AFTER_MS && next - now > QUIET_BEFORE_TICK_MS;
+}
+
+/** While every node is on standby, no next run reports the ticks of a frequent task. A call waits for such a report. */
+function isLeftUndone(facts: CheckFacts, view: ScheduleView): boolean {
+  const { isStandby, readAt } = facts;
+  return isStandby === true && unexplainedTicks({ ...facts, now: readAt }, view, readAt - MISSED_AFTER_MS).length > 0;
 }
 
 /** If a run outlasts the lease that was first seen, its node is alive. A crashed run is watched until it's reported. */

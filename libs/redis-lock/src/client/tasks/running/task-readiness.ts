@@ -19,6 +19,6 @@ export function isStandby({ locks, task, source }: TaskParts): boolean {
 
 /** Read it right before a decision, because the job can fire during any `await`. */
 export function readinessOf(parts: TaskParts): Readiness {
-  if (!parts.policy.recovery) return {};
-  return { isStandby: isStandby(parts), firing: parts.job.firingOf(parts.source.job()) };
+  const { policy, job, source } = parts;
+  return { isStandby: isStandby(parts), firing: policy.recovery && job.firingOf(source.job()) };
 }
