@@ -187,8 +187,8 @@ describe('The simulation of a scheduled task', () => {
     ['a cooldown of one period skips a tick', 'Math.min(minHoldMs, longestMs)', 'minHoldMs', /: vetoed: /, 6],
     [
       'a cron job becomes overdue a period late',
-      'ifPassed(Math.max(resumedAt, record.open?.retryAt ?? dueAt))',
-      'ifPassed(Math.max(resumedAt, record.open?.retryAt ?? dueAt + (periodMs ? 0 : 60_000)))',
+      'ifPassed(Math.max(resumedAt, nextRetryAt(record) ?? dueAt))',
+      'ifPassed(Math.max(resumedAt, nextRetryAt(record) ?? dueAt + (periodMs ? 0 : 60_000)))',
       /: no alarm: /,
       186,
     ],
@@ -379,8 +379,8 @@ describe('The simulation of a scheduled task', () => {
     ],
     [
       'an interval becomes overdue early after a deployment',
-      'record.open?.retryAt ?? dueAt)',
-      'record.open?.retryAt ?? dueAt - (periodMs ?? 0) / 2)',
+      'nextRetryAt(record) ?? dueAt)',
+      'nextRetryAt(record) ?? dueAt - (periodMs ?? 0) / 2)',
       /: false alarm: /,
       9,
     ],

@@ -237,6 +237,18 @@ test('a node whose job never started does not hide that the task is overdue', as
   expect(await states()).toEqual(['overdue']);
 });
 
+test('a retry that an interval has left to others does not hide that the task is overdue', async () => {
+  const old = nodes.start({ attempts: 2, retryDelay: '10s', work: () => Promise.reject(new Error('no disk')) });
+  await nodes.until(1_000);
+  await old.stop();
+  await nodes.until(15_000);
+  const node = interval(10 * MINUTE);
+  await advanceUntilSettled(node.guarded());
+  await node.stop();
+  await nodes.until(HOUR);
+  expect(await states()).toEqual(['overdue']);
+});
+
 test('an interval whose minHold skips periods is not overdue', async () => {
   const starts: number[] = [];
   interval(MINUTE, starts, { minHold: '2.5m' });

@@ -33,7 +33,7 @@ export function findLateness(state: TaskState, own: Omit<Declared, 'at'> | undef
   const isOver = hasRun(record, nextTick) || (isOneOffDate && isPausedTick(settings, nextTick));
   const idleSince = Math.max(stored?.at ?? now, resumedAt, last ? last.at + (last.ms ?? 0) : 0);
   const dueAt = nextDueAt({ at: idleSince, schedule, nextTick: isOver ? Infinity : nextTick }) ?? Infinity;
-  return { overdueSince: ifPassed(Math.max(resumedAt, record.open?.retryAt ?? dueAt)) };
+  return { overdueSince: ifPassed(Math.max(resumedAt, nextRetryAt(record) ?? dueAt)) };
 }
 
 /** Drops what newer runs have overtaken. A run by a clock that was ahead only seems to be newer. */
@@ -53,6 +53,11 @@ function trustedDeclaration(state: TaskState, now: number): Declared | undefined
   const latest = latestDeclared(state);
   if (!latest || record.declared?.schedule !== latest.schedule) return latest;
   return isAhead(latest.at, now) || hasRun(record, latest.nextTick) ? record.declared : latest;
+}
+
+/** A node that leaves a retry to others runs by its own schedule, which then decides what is due next. */
+function nextRetryAt({ open, runs }: TaskRecord): number | undefined {
+  return (open?.retryAt ?? 0) > lastScheduledAt(runs) ? open?.retryAt : undefined;
 }
 
 function hasRun(record: TaskRecord, tick = Infinity): boolean {
