@@ -40,7 +40,7 @@ export class CronNodes {
   store = new MemoryLockStore();
   runs: [tick: number | undefined, attempt: number][] = [];
   tokens: number[] = [];
-  problems: object[] = [];
+  problems: { kind?: string; tick?: number }[] = [];
   warnings: string[] = [];
   private readonly clients: LockClient[] = [];
   private readonly nodes: CronNode[] = [];

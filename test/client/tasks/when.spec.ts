@@ -30,7 +30,7 @@ describe.each([{}, { attempts: 2 }, { catchUp: '10m' } as const])('the option wh
   });
 
   test('reports the ticks of a frequent task too, each once, while it is false on every node', async () => {
-    for (const _ of [1, 2]) nodes.start({ ...options, cronTime: '*/20 * * * * *', when: never });
+    for (let node = 0; node < 2; node++) nodes.start({ ...options, cronTime: '*/20 * * * * *', when: never });
     await nodes.until(30 * MINUTE);
     const ticks = nodes.problems.map(({ tick = 0 }) => tick);
     expect(ticks).toEqual([...new Set(ticks)].toSorted((one, other) => one - other));

@@ -15,7 +15,7 @@ class Poller {
 Leader('mail')(/** @type {never} */ (Poller));
 
 const root = { module: class {}, imports: [RedisLockModule.forRoot({ store: 'memory' })], providers: [Poller] };
-if (process.argv[2].endsWith('exit code')) process.exitCode = 1;
+if (process.argv[2]?.endsWith('exit code')) process.exitCode = 1;
 const began = performance.now();
 const outcome = await NestFactory.createApplicationContext(root, { logger: false, abortOnError: false }).then(
   async (app) => app.close().then(() => 'started'),
