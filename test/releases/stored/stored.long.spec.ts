@@ -78,7 +78,8 @@ function libraryTests(name: string): void {
   let locks: library.LockClient;
 
   function client(store: library.LockClientOptions = { connection: urls[0]! }): library.LockClient {
-    const opened = library.createLockClient({ ...OPTIONS, ...store });
+    // One result's key is "result:undefined" on purpose.
+    const opened = library.createLockClient({ ...OPTIONS, ...store, warnings: { IDEMPOTENT_VALUE_MISSING: 'off' } });
     afterTest.add(() => opened.close());
     return opened;
   }
