@@ -65,7 +65,7 @@ describeWithRedis('The list of locks', () => {
       for (const [words, expected] of found) {
         await filter.fill(words);
         await untilCount(keys, expected.length);
-        expect((await keys.allInnerTexts()).sort()).toEqual(expected);
+        expect((await Promise.all((await keys.all()).map(textOf))).sort()).toEqual(expected);
       }
       await page.reload();
       await untilCount(keys, 1);

@@ -16,8 +16,9 @@ export async function untilLive(page: Page): Promise<void> {
   await page.locator('body:has(main:not(.stale)) footer', { hasText: 'nestjs-redis-lock' }).waitFor();
 }
 
-/** Waits until an element is there, and returns its text as a user sees it. */
+/** Waits until an element shows text, and returns it as a user sees it. A new row is empty until it has been painted. */
 export async function textOf(place: Locator): Promise<string> {
+  await waitFor(async () => (await place.innerText()) !== '', { what: `${String(place)} shows text` });
   return (await place.innerText()).replace(/\s+/g, ' ').trim();
 }
 
