@@ -171,6 +171,20 @@ describe('A caller of a semaphore whose wait ends between two holders', () => {
   );
 });
 
+describe('Callers of a free key on a silent Redis', () => {
+  const fixture = VirtualFixture.use();
+
+  test.each([{}, { permits: 2 }])('all blame Redis, with %j', async (options) => {
+    const client = fixture.client();
+    await client.isLocked('connected');
+    const restore = fixture.cutOff(client);
+    const calls = [1, 2, 3, 4].map(async () => codeOf(client.run('free', () => 'ran', { ...options, wait: 300 })));
+    const codes = await Promise.all(calls);
+    restore();
+    expect(codes).toEqual(Array(4).fill('LOCK_UNAVAILABLE'));
+  });
+});
+
 describe.each<Backend>(['redis', 'redlock'])('On %s, a lock on several keys', (backend) => {
   const fixture = VirtualFixture.use(backend);
 
