@@ -124,7 +124,7 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect(await orders.computed('pay:undefined')).toBe('stored');
   });
 
-  test.each(['ann:undefined', 'ann:[object Object]', 'ann:[object Promise]:7'])(
+  test.each(['ann:undefined', 'ann:null', 'ann-null', 'ann:NaN:7', 'ann:[object Object]', 'ann:[object Promise]:7'])(
     'refuses %j in locks.idempotent too',
     async (key) => {
       let runs = 0;
@@ -136,8 +136,15 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
 
   test('accepts a value that merely contains "undefined", and lockKey rejects a missing value', async () => {
     const orders = await start();
-    for (const key of ['post:undefined-behaviour', 'user:undefined@example.com', 'undefinedness'])
+    for (const key of [
+      'post:undefined-behaviour',
+      'user:undefined@example.com',
+      'undefinedness',
+      'annulled',
+      'job:null-check',
+    ])
       await orders.computed(key);
+    await orders.tagged('null');
     expect(await rejection(orders.tagged(undefined))).toMatchObject({ code: 'LOCK_ARGUMENT' });
     expect(warnings()).toEqual([]);
   });
