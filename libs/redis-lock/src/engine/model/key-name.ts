@@ -8,7 +8,7 @@ export interface KeyName {
   readonly label?: string;
 }
 
-/** Returns the name of a lock in telemetry and statistics. */
+/** Returns the name of a lock in events, telemetry and statistics. */
 export function labelOf({ label, template }: KeyName): string {
   return label ?? template;
 }
