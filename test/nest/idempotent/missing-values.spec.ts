@@ -142,11 +142,17 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
       'undefinedness',
       'annulled',
       'job:null-check',
+      'report:{"until":null}',
     ])
       await orders.computed(key);
     await orders.tagged('null');
     expect(await rejection(orders.tagged(undefined))).toMatchObject({ code: 'LOCK_ARGUMENT' });
     expect(warnings()).toEqual([]);
+  });
+
+  test('says that a key function must return one key', async () => {
+    const error = await rejection((await start()).computed(['a', 'b'] as never));
+    expect(error).toMatchObject({ code: 'LOCK_ARGUMENT', message: expect.stringContaining('Only one key') });
   });
 
   test('refuses "undefined" from a handler\'s scope function, but not in the client\'s key', async () => {
