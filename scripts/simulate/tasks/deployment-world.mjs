@@ -82,7 +82,10 @@ export class DeploymentWorld extends World {
     this.isOver = true;
     calls.calm = undefined;
     const end = Math.max(scheduler.now, ...calls.obstacles.map(({ to }) => to));
-    const longestMs = Math.max(...this.deployments.versions.map(({ period }) => 2.5 * period));
+    // A retry waits for the cooldown of the attempt before it, and has one of its own.
+    const longestMs = Math.max(
+      ...this.deployments.versions.map(({ period, options }) => 2.5 * period * (options.attempts ?? 1)),
+    );
     await scheduler.run(end + longestMs, () => violations.length > 0);
     return calls.results;
   }

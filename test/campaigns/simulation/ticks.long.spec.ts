@@ -49,6 +49,7 @@ describe('The simulation of a scheduled task', () => {
     ['an alarm for a missed tick after the retry of an older one', 4_449],
     ['an interval that is overdue until its first run after a deployment', 700_455],
     ['a tick during a restart, if the job is stopped before and after it', 17_000_614],
+    ['the cooldown of a retry that comes after the last deployment', 204],
     ['a tick during an outage, between two stops of the job', 20_200_289],
   ] as const) {
     test(`excuses ${what}`, async () => {
