@@ -80,7 +80,7 @@ describe('The simulation of a scheduled task', () => {
       'initialMs: 500, maxMs: 5_000',
       'initialMs: 50_000, maxMs: 50_000',
       /could have begun/,
-      884,
+      962,
     ],
     ['nothing is caught up', 'ageMs < catchUpMs', 'false', /: catch-up: /, 127],
     ['missed ticks are not reported', "missed.map((range) => ({ kind: 'missed', ...range }))", '[]', /: silent: /],
@@ -141,7 +141,7 @@ describe('The simulation of a scheduled task', () => {
       'open.retryAt <= now &&',
       'open.retryAt + 20_000 <= now &&',
       /could have begun/,
-      163,
+      242,
     ],
     [
       'a crash blocks the task beyond its ttl',
@@ -176,7 +176,7 @@ describe('The simulation of a scheduled task', () => {
       'stoppedAt > view.upSince ? view.noticedAt : 0',
       'view.noticedAt',
       /: silent: /,
-      100,
+      257,
     ],
     [
       'a report is repeated without a crash',
@@ -200,7 +200,7 @@ describe('The simulation of a scheduled task', () => {
       /: unexpected: LockLostError/,
       3,
     ],
-    ['a late retry makes a call skip', 'open.retryAt <= now &&', 'open.retryAt + 30_000 <= now &&', /: vetoed: /, 84],
+    ['a late retry makes a call skip', 'open.retryAt <= now &&', 'open.retryAt + 30_000 <= now &&', /: vetoed: /, 111],
     [
       'a plain task reports a missed tick late',
       'reporter.reportProblems(problems, reported);',
@@ -284,7 +284,7 @@ describe('The simulation of a scheduled task', () => {
       'open: open?.tick === started.tick ? undefined : open,',
       'open: open?.tick === started.tick && !started.by ? undefined : open,',
       /: twice: /,
-      1129,
+      1837,
     ],
     [
       'an abandoned run is neither retried nor given up',
@@ -411,7 +411,7 @@ describe('The simulation of a scheduled task', () => {
       'const isMissed = tick < view.upSince &&',
       'const before = schedule.last(view.upSince - 15_000, view.upSince); if (before > after && before <= until) return [{ firstTick: before, tick: before, count: 1 }]; const isMissed = tick < view.upSince &&',
       /: false alarm: /,
-      198,
+      339,
     ],
     [
       'the cooldown of a retry between two ticks skips the second',
@@ -460,7 +460,7 @@ describe('The simulation of a scheduled task', () => {
       'if (isScheduled(due) && locks.engine.isShuttingDown)',
       'if (isScheduled(due) && (locks.engine.isShuttingDown || (!due.tick && time.wallNow() % 10 === 0)))',
       /: vetoed: /,
-      21,
+      30,
     ],
   ];
   for (const [what, find, put, violation, seed] of mutants) failsIf(what, { find, put }, violation, seed);
