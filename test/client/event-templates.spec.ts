@@ -29,7 +29,7 @@ describe("The template of a plain key has none of the key's values", () => {
   test('in the telemetry of a joined lock', async () => {
     const telemetry = new RecordedTelemetry();
     await using lock = await fixture.client().acquire(KEY);
-    const joined = await fixture.client({ telemetry }).join(await lock.serialize());
+    const joined = await fixture.client({ telemetry }).join(lock.serialize());
     await joined.release();
     expect(telemetry.heard).toContainEqual(expect.stringMatching(/ acquired \w+, as account:<> \(lock\)$/));
   });
