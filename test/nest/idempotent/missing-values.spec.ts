@@ -124,15 +124,20 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect(await orders.computed('pay:undefined')).toBe('stored');
   });
 
-  test.each(['ann:undefined', 'ann:null', 'ann-null', 'ann:NaN:7', 'ann:[object Object]', 'ann:[object Promise]:7'])(
-    'refuses %j in locks.idempotent too',
-    async (key) => {
-      let runs = 0;
-      const error = await rejection(fixture.client().idempotent(key, () => ++runs));
-      expect(error).toMatchObject({ warning: 'IDEMPOTENT_VALUE_MISSING', message: expect.not.stringContaining('ann') });
-      expect(runs).toBe(0);
-    },
-  );
+  test.each([
+    'ann:undefined',
+    'ann:null',
+    'ann-null',
+    'ann:NaN:7',
+    'ann:"9b2c":undefined',
+    'ann:[object Object]',
+    'ann:[object Promise]:7',
+  ])('refuses %j in locks.idempotent too', async (key) => {
+    let runs = 0;
+    const error = await rejection(fixture.client().idempotent(key, () => ++runs));
+    expect(error).toMatchObject({ warning: 'IDEMPOTENT_VALUE_MISSING', message: expect.not.stringContaining('ann') });
+    expect(runs).toBe(0);
+  });
 
   test('accepts a value that merely contains "undefined", and lockKey rejects a missing value', async () => {
     const orders = await start();
