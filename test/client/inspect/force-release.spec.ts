@@ -38,7 +38,7 @@ describeWithRedis('forceRelease', () => {
     expect(reason).toMatchObject({ code: 'LOCK_LOST', reason: 'forced', by: 'Ann 😀 (support)' });
     expect(lock.held).toBe(false);
     expect(lost).toMatchObject([{ key: 'order:7', reason: 'forced', fencingToken: lock.fencingToken }]);
-    const event = { key: 'order:7', template: 'order:7', by: 'Ann 😀 (support)', released: [member], removed: [] };
+    const event = { key: 'order:7', template: 'order:<>', by: 'Ann 😀 (support)', released: [member], removed: [] };
     expect(forced).toEqual([event]);
     expect([...fixture.warnings].sort()).toEqual([
       `[FORCE_RELEASED] Ann 😀 (support) force-released lock "order:7", held by ${member}.`,
