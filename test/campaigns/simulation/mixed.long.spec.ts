@@ -134,7 +134,7 @@ const BEYOND_LIMITS: [
   ],
   [
     'blames a store that has recovered',
-    'if (!(holder ?? request.waitsFor) || unreachable) {',
+    'if (!hasSeenHolder || unreachable) {',
     'if (true) {',
     /gets LockUnavailableError/,
     51,
