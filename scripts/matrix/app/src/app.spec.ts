@@ -19,7 +19,8 @@ describe('The app', () => {
       expect(new Set(taken.map(({ token }) => token)).size).toBe(3);
 
       const jobs = module.get(Jobs);
-      await Promise.all([jobs.tick(), jobs.tick()]);
+      const ticks = await Promise.allSettled([jobs.tick(), jobs.tick()]);
+      expect(ticks).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'LOCK_BUSY' } }]);
       expect(jobs.count()).toEqual({ runs: 1 });
 
       const locks = module.get(LockService);
