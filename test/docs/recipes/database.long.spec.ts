@@ -328,12 +328,20 @@ describeWithMariadb("The manual's", () => {
       expect(await database.numbers()).toEqual([]);
     });
 
-    test.each([
-      ['READ COMMITTED', 'READ COMMITTED', addInvoice],
-      ['FOR UPDATE', 'REPEATABLE READ', addLastInvoice],
-    ] as const)('gives each invoice its own number with %s', async (_, level, add) => {
-      await race.overlap(...(await invoicing(level, add)));
+    test('gives each invoice its own number with READ COMMITTED', async () => {
+      await race.overlap(...(await invoicing('READ COMMITTED', addInvoice)));
       expect(await database.numbers()).toEqual([1, 2]);
+    });
+
+    test("gives each invoice its own number with FOR UPDATE, unless MariaDB's snapshot isolation refuses it", async () => {
+      const { source } = await database.node();
+      const [setting] = await source.query<{ Value: string }[]>("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'");
+      const isRefused = setting?.Value === 'ON';
+      const [first, second] = await invoicing('REPEATABLE READ', addLastInvoice);
+      const errors: unknown[] = [];
+      await race.overlap(first, async () => second().catch((error: unknown) => errors.push(error)));
+      expect(errors).toMatchObject(isRefused ? [{ errno: 1020 }] : []);
+      expect(await database.numbers()).toEqual(isRefused ? [1] : [1, 2]);
     });
 
     test('is kept by holdLocksUntilCommit although it has opted out', async () => {
