@@ -9,7 +9,7 @@ import {
   LockedHandler,
   type LockService,
 } from 'nestjs-redis-lock';
-import { attachLocks, makeBusy, RecordingLockService } from 'nestjs-redis-lock/testing';
+import { attachLocks, makeBusy, makeLost, RecordingLockService } from 'nestjs-redis-lock/testing';
 import { Observable } from 'rxjs';
 import { OtelSdk } from '../../otel/otel-sdk.js';
 import { rejection, thrownBy } from '../../support/outcomes.js';
@@ -124,14 +124,16 @@ describeWithRedis('@Locked with coalesce', () => {
     const backend = new Backend();
     @Injectable()
     class Tokens {
-      @Locked('token', { coalesce: 'running', maxHold: 200, wait: '1m', onBusy: () => 'busy' })
+      @Locked('token', { coalesce: 'running', wait: '1m', onBusy: () => 'busy' })
       async refresh(): Promise<string> {
         return backend.work('fresh');
       }
     }
-    const tokens = (await fixture.module({ providers: [Tokens] })).get(Tokens);
-    const [working, joined] = [rejection(tokens.refresh()), rejection(tokens.refresh())];
-    expect(await joined).toMatchObject({ code: 'LOCK_LOST', reason: 'maxHold', result: undefined });
+    const app = await fixture.module({ providers: [Tokens] });
+    const [working, joined] = [rejection(app.get(Tokens).refresh()), rejection(app.get(Tokens).refresh())];
+    await waitFor(() => backend.entered.length);
+    await makeLost(locksOf(app), 'token');
+    expect(await joined).toMatchObject({ code: 'LOCK_LOST', reason: 'taken', result: undefined });
     backend.gate.resolve();
     expect(await working).toMatchObject({ code: 'LOCK_LOST', result: 'fresh' });
   });
