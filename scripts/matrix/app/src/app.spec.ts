@@ -19,8 +19,10 @@ describe('The app', () => {
       expect(new Set(taken.map(({ token }) => token)).size).toBe(3);
 
       const jobs = module.get(Jobs);
-      const ticks = await Promise.allSettled([jobs.tick(), jobs.tick()]);
-      expect(ticks).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'LOCK_BUSY' } }]);
+      // The row without optional peers has no schedule. There every call is a tick, and a skipped tick doesn't reject.
+      const hasSchedule = Reflect.hasMetadata('SCHEDULER_TYPE', Reflect.get(jobs, 'tick'));
+      const skipped = hasSchedule ? { reason: { code: 'LOCK_BUSY' } } : { status: 'fulfilled' };
+      expect(await Promise.allSettled([jobs.tick(), jobs.tick()])).toMatchObject([{ status: 'fulfilled' }, skipped]);
       expect(jobs.count()).toEqual({ runs: 1 });
 
       const locks = module.get(LockService);
