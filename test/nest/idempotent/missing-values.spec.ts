@@ -130,6 +130,8 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     'ann-null',
     'ann:NaN:7',
     'ann:"9b2c":undefined',
+    'ann:"9b2c":null',
+    'ann:"9b2c":null:7',
     'ann:[object Object]',
     'ann:[object Promise]:7',
   ])('refuses %j in locks.idempotent too', async (key) => {
