@@ -134,6 +134,7 @@ export class DeploymentWorld extends World {
   #shutDown(node) {
     if (this.isOver) return;
     this.note(EVENT.shutdown, () => `${node.name} shuts down`);
+    this.calls.shutdowns.push(this.scheduler.now);
     this.leaving.push(...this.nodes.splice(this.nodes.indexOf(node), 1));
     this.on(node.machine, () => void node.client.close());
   }
