@@ -83,7 +83,7 @@ describe('A caller that waits for one lock while it holds another', () => {
     ],
   ])('gets a hint to keep one order if the locks cannot be taken together: %s', async (_, work) => {
     expect((await timeoutErrorOf(work)).details).toMatch(
-      /while holding "(scheduler:)?a"\. Always take them in the same order: two/,
+      /while holding "(scheduler:)?a"\. Always take them in the same order .*: two/,
     );
   });
 

@@ -56,7 +56,7 @@ describe('The full text of an error', () => {
     [['a', 'b'], undefined, `"a" and "b". Take all at once with run(['a', 'b', "it's"], …): `],
     [['a', 'b', 'c', 'd', 'e'], undefined, '"a" and "b" and "c" and 2 more. Take all at once with run([…], …): '],
     [['a'], ['a', 'c', "it's"], `"a". Take all at once with run(['a', 'c', "it's"], …): `],
-    [['a'], [], '"a". Always take them in the same order: '],
+    [['a'], [], '"a". Always take them in the same order (an array takes its keys in sorted order): '],
   ])('describes a timeout of a caller that holds %j, and could take %j at once', (holding, together, says) => {
     const error = new LockTimeoutError("it's", 2_000, undefined, 1, holding, together);
     expect(error.holding).toEqual(holding);
