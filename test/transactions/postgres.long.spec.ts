@@ -26,16 +26,13 @@ describeWithRedis('Locks and transactions', () => {
         await locks.run('invoice', async () => addInvoice(manager));
       };
 
-    test.each(EACH_OPENER)(
-      '%s refuses a write after a read from an old snapshot only under REPEATABLE READ',
-      async (_, open) => {
-        const node = await database.node();
-        await Promise.all(upTo(12).map(async () => open(node.source, readThenAdd(node))));
-        await open(node.source, readThenAdd(node), 'SERIALIZABLE');
-        expect(await rejection(open(node.source, readThenAdd(node), 'REPEATABLE READ'))).toMatchObject(STALE_READ);
-        expect([await database.numbers(), database.warned()]).toEqual([upTo(13), []]);
-      },
-    );
+    test.each(EACH_OPENER)('%s refuses a read from an old snapshot only under REPEATABLE READ', async (_, open) => {
+      const node = await database.node();
+      await Promise.all(upTo(12).map(async () => open(node.source, readThenAdd(node))));
+      await open(node.source, readThenAdd(node), 'SERIALIZABLE');
+      expect(await rejection(open(node.source, readThenAdd(node), 'REPEATABLE READ'))).toMatchObject(STALE_READ);
+      expect([await database.numbers(), database.warned()]).toEqual([upTo(13), []]);
+    });
 
     test("uses the connection's default isolation level", async () => {
       const extra = { options: '-c default_transaction_isolation=repeatable\\ read' };

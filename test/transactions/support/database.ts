@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach } from '@jest/globals';
-import type { Provider } from '@nestjs/common';
+import type { ModuleMetadata, Provider } from '@nestjs/common';
 import { holdLocksUntilCommit, LockService, type RedisLockModuleOptions } from 'nestjs-redis-lock';
 import { DataSource, EntitySchema, type DataSourceOptions, type EntityManager } from 'typeorm';
 import { startPostgres } from '../../../testkit/servers/index.mjs';
@@ -44,6 +44,7 @@ export function asInBundle(source: DataSource): DataSource {
 
 export interface NodeParts {
   holdsLocks?: boolean;
+  imports?: ModuleMetadata['imports'];
   providers?: Provider[];
   lock?: Partial<RedisLockModuleOptions>;
   source?: Partial<DataSourceOptions>;
@@ -102,10 +103,11 @@ export class DatabaseFixture {
   }
 
   /** An application with a data source of its own. */
-  async node({ holdsLocks = false, providers = [], lock, source: options }: NodeParts = {}) {
+  async node({ holdsLocks = false, imports = [], providers = [], lock, source: options }: NodeParts = {}) {
     const source = await this.source(options);
     if (holdsLocks) holdLocksUntilCommit(source);
     const app = await this.nest.module({
+      imports,
       providers: [...providers, { provide: DataSource, useValue: source }],
       lock: { wait: '50s', ...lock },
     });

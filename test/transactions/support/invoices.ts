@@ -1,5 +1,5 @@
 import { Injectable } from '@nestjs/common';
-import { Locked } from 'nestjs-redis-lock';
+import { Locked, type LockTransactionError } from 'nestjs-redis-lock';
 import type { EntityManager } from 'typeorm';
 import { addInvoice, nextNumber } from './database.js';
 
@@ -24,5 +24,13 @@ export class Invoices {
 export const EARLIER_READ = 'SELECT * FROM payment';
 export const READ = 'SELECT * FROM invoice';
 export const WRITE = 'UPDATE invoice SET number = 1';
+
+/** `committed`, or the reason of the transaction's refusal. */
+export async function outcomeOf(transaction: Promise<unknown>): Promise<string> {
+  return transaction.then(
+    () => 'committed',
+    (error: LockTransactionError) => error.reason ?? String(error),
+  );
+}
 
 export const STALE_READ = { code: 'LOCK_TRANSACTION', reason: 'staleRead', key: 'invoice', httpStatus: 500 };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import type { EntityManager } from 'typeorm';
+import type { EntityManager, QueryRunner } from 'typeorm';
 import type { NestFixture } from '../../nest/support/nest-fixture.js';
 import { nextNumber, pay, upTo, type DatabaseFixture } from './database.js';
 import { Invoices } from './invoices.js';
@@ -36,6 +36,26 @@ export function describeKeptLocks(fixture: NestFixture, database: DatabaseFixtur
       await rolledBack(async (work) => open(source, work), read);
       expect(await fixture.lockedKeys()).toEqual([]);
     });
+  });
+
+  test.each([
+    ['startTransaction()', async (runner: QueryRunner) => runner.startTransaction()],
+    ['SQL', async (runner: QueryRunner) => runner.query('BEGIN')],
+  ])('a forgotten runner that began with %s keeps its lock until its connection is closed', async (_, begin) => {
+    const { app, source } = await node();
+    const isPostgres = source.options.type === 'postgres';
+    const id = await (async () => {
+      const runner = source.createQueryRunner();
+      await runner.connect();
+      await begin(runner);
+      await app.get(Invoices).add(runner.manager);
+      return (await runner.query(`SELECT ${isPostgres ? 'pg_backend_pid' : 'connection_id'}() AS id`))[0].id;
+    })();
+    expect(await fixture.lockedKeys()).toEqual(['invoice']);
+    await database.admin.query(isPostgres ? `SELECT pg_terminate_backend(${id})` : `KILL ${id}`);
+    await fixture.expectNothingLocked();
+    await app.get(Invoices).add(source.manager);
+    expect(await database.numbers()).toEqual([1]);
   });
 
   test('BEGIN and COMMIT in one text leave no transaction that keeps a lock or drops a result', async () => {

@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import fc from 'fast-check';
 import { LockTransactionError } from 'nestjs-redis-lock';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
@@ -13,10 +14,11 @@ export function testRandomPrograms(cases: number, holdsLocks: boolean): void {
   const database = DatabaseFixture.use(fixture);
 
   test(
-    'no update is lost, idempotent work commits once, and only a stale read is refused',
+    'no update is lost, idempotent work commits once, no awaited effect follows a stale read, and nothing else is refused',
     async () => {
       const parts = { holdsLocks, source: { poolSize: 60 }, lock: { wait: '8s' } } as const;
-      const [one, other] = [await database.node(parts), await database.node(parts)];
+      const node = async () => database.node({ ...parts, imports: [EventEmitterModule.forRoot()] });
+      const [one, other] = [await node(), await node()];
       const unwatched = await database.hiddenSource(parts.source);
       const seen = { cases: 0, neverRefused: 0, invoices: 0, payments: 0 };
       const property = fc.asyncProperty(programs(holdsLocks), async (program) => {
@@ -25,8 +27,8 @@ export function testRandomPrograms(cases: number, holdsLocks: boolean): void {
         const keys = new Set<string>();
         const name = `case${seen.cases++}`;
         const errors = await Promise.all(
-          [one, one, other].map(async ({ source, locks }) =>
-            execute(program, { source, unwatched, rows }, locks, name, keys),
+          [one, one, other].map(async ({ app, source, locks }) =>
+            execute(program, { source, unwatched, rows, events: app.get(EventEmitter2) }, locks, name, keys),
           ),
         );
         const locked = (await one.locks.list()).locks.map(({ key }) => key);
@@ -37,10 +39,11 @@ export function testRandomPrograms(cases: number, holdsLocks: boolean): void {
         const payments = (await database.payments()).filter(Boolean);
         const excused = mayBeRefused(program);
         const unexpected = errors.flat().filter((error) => !excused || !(error instanceof LockTransactionError));
-        expect({ numbers, payments, locked, errors: unexpected.map(String) }).toEqual({
+        expect({ numbers, payments, locked, staleEffects: rows.staleEffects, errors: unexpected.map(String) }).toEqual({
           numbers: upTo(numbers.length),
           payments: [...keys].sort(),
           locked: [],
+          staleEffects: [],
           errors: [],
         });
         seen.neverRefused += Number(!excused);

@@ -2,7 +2,7 @@ import type { TimeoutCause } from '../../shared/holder-messages.js';
 import type { Warnings } from '../../shared/warnings.js';
 import { MultiMap } from '../../shared/multi-map.js';
 import { labelOf, type KeyName } from '../../engine/model/key-name.js';
-import type { Database, Transaction } from './transaction.js';
+import { DEFAULT_POOL_SIZE, type Database, type Transaction } from './transaction.js';
 import { LOCK_FIRST } from './warnings.js';
 import type { RetainerRequest } from '../../engine/holding/retainer.js';
 
@@ -32,6 +32,11 @@ export class PoolWaiters {
       onKey?.delete(transaction, request);
     }
     if (onKey?.size === 0) this.byKey.delete(request.key.text);
+  }
+
+  /** Whether half of a database's pool is left if one more of these callers waits. */
+  hasRoomIn(database: Database | undefined): boolean {
+    return this.byDatabase.of(database).size < (database?.poolSize ?? DEFAULT_POOL_SIZE) / 2;
   }
 
   /**

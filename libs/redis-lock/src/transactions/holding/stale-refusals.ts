@@ -1,0 +1,103 @@
+// What follows a read from an old snapshot. If its call is awaited, the read throws, before the work can act on it. If
+// not, nobody would catch that error or repeat the work, so the read passes, and the writes after it throw instead.
+import type { LockScope } from '../../engine/holding/lock-scope.js';
+import { eventStep } from '../../engine/holding/scope-context.js';
+import { LockTransactionError } from '../../shared/lock.errors.js';
+import { Enlistment, rowGuardsOf } from './enlistment.js';
+import type { Transaction } from './transaction.js';
+import { LOCK_FIRST } from './warnings.js';
+
+/** Who sends statements in a transaction: its own work, or the listeners of one event that it has emitted. */
+interface Sender {
+  hasWritten?: boolean;
+  /** Set once a stale read of this sender has passed. */
+  refusal?: Error;
+}
+
+/** The key of a transaction's own work among its senders. Listeners have the step of their event. */
+const OWN_WORK = 0;
+
+const senders = new WeakMap<Transaction, Map<number, Sender>>();
+
+/** The calls that have tried a stale read. They may have taken its error for "not found". */
+const staleCalls = new WeakMap<LockScope, Error>();
+
+/** Whether a lock guards what the caller reads in a transaction. A listener's lock doesn't guard its emitter, or vice versa. */
+export function guardsCaller(guard: LockScope, transaction: Transaction): boolean {
+  return senderKey(transaction, Enlistment.find(guard)?.eventStep ?? OWN_WORK) === senderKey(transaction);
+}
+
+/**
+ * Called right before a read from an old snapshot is sent.
+ * @param beganIn the method around the start of the transaction, if known.
+ * @throws LockTransactionError if the call is awaited.
+ */
+export function onStaleRead(guard: LockScope, transaction: Transaction, beganIn: string | undefined): void {
+  const isListener = senderKey(transaction) !== OWN_WORK;
+  const throws = !isListener && !seemsUnawaited(guard, transaction);
+  const refusal = staleReadError(guard, throws, isListener, beganIn);
+  staleCalls.set(guard, refusal);
+  if (throws) throw (transaction.refusal = refusal);
+  // A call can return what it has read. A locked handler has nobody to return it to, so other listeners may still write.
+  if (!isListener || !guard.settings.isEventHandler) senderIn(transaction).refusal = refusal;
+}
+
+/**
+ * Called right before a write is sent, inside or outside a transaction.
+ * @throws LockTransactionError if it may rest on a stale read, or belongs to a transaction that can't commit.
+ */
+export function onWrite(transaction: Transaction | undefined): void {
+  const ofCall = rowGuardsOf().map(refusalOf).find(Boolean);
+  if (!transaction) {
+    if (ofCall) throw ofCall;
+    return;
+  }
+  // The work may have awaited the read unseen, and passed its result on.
+  transaction.refusal ??= senders.get(transaction)?.get(OWN_WORK)?.refusal;
+  if (transaction.refusal) throw transaction.refusal;
+  const sender = senderIn(transaction);
+  const refusal = ofCall ?? sender.refusal;
+  // Half of a sender's writes must not commit.
+  if (refusal && sender.hasWritten) transaction.refusal = refusal;
+  if (refusal) throw refusal;
+  sender.hasWritten = true;
+}
+
+/** A parallel call goes on after its transaction has been refused and rolled back. Its write would commit by itself. */
+function refusalOf(call: LockScope): Error | undefined {
+  const used = Enlistment.find(call)?.footprint.transactions;
+  return staleCalls.get(call) ?? used?.find(({ refusal, beganAt }) => refusal && beganAt < call.enteredAt)?.refusal;
+}
+
+function senderKey({ beganAt }: Transaction, step = eventStep()): number {
+  return step > beganAt ? step : OWN_WORK;
+}
+
+function senderIn(transaction: Transaction): Sender {
+  const all = senders.get(transaction) ?? new Map<number, Sender>();
+  const key = senderKey(transaction);
+  const sender = all.get(key) ?? {};
+  senders.set(transaction, all.set(key, sender));
+  return sender;
+}
+
+/** Without a callback, nothing shows which calls a transaction awaits, so all of them count as awaited. */
+function seemsUnawaited(guard: LockScope, transaction: Transaction): boolean {
+  const { enclosing = [], awaitedIn = [] } = Enlistment.find(guard) ?? {};
+  return transaction.hasCallback && enclosing.includes(transaction) && !awaitedIn.includes(transaction);
+}
+
+function staleReadError(guard: LockScope, isRead: boolean, isListener: boolean, beganIn: string | undefined): Error {
+  const what = isRead ? 'a read was refused, because it would come' : 'a write was refused, because a read came';
+  const outermost = beganIn ? `the transaction that began inside ${beganIn}` : 'the outermost transaction';
+  const otherwise = isListener
+    ? 'Or emit after the commit, or give the listener a transaction of its own.'
+    : `Or lock all keys where that transaction begins. ${LOCK_FIRST}`;
+  return new LockTransactionError(
+    guard.hold.key.text,
+    'staleRead',
+    `${what} from a snapshot that wasn't taken under this lock, and can miss the previous holder's update. Use READ ` +
+      `COMMITTED on ${outermost}, or on the data source: TypeORM 1 has the option "isolationLevel". ${otherwise} If ` +
+      'nothing depends on that read being current, give the lock "watchTransactions: false".',
+  );
+}

@@ -1,0 +1,23 @@
+import { errorMonitor, EventEmitter } from 'node:events';
+import type { Transaction } from '../holding/transaction.js';
+import type { QueryRunnerLike } from './typeorm-types.js';
+
+/** The last transaction that was started by hand on each connection. */
+const lastTransactions = new WeakMap<EventEmitter, Transaction>();
+
+/**
+ * Ends a transaction with its connection. No hook reports that the database has closed that of a forgotten runner, whose
+ * locks would be renewed forever. Never rejects.
+ */
+export async function endWithConnection(runner: QueryRunnerLike, transaction: Transaction): Promise<void> {
+  const connection = await runner.connect().catch(() => undefined);
+  if (!(connection instanceof EventEmitter)) return;
+  if (!lastTransactions.has(connection)) endLastTransactionWith(connection);
+  lastTransactions.set(connection, transaction);
+}
+
+function endLastTransactionWith(connection: EventEmitter): void {
+  const end = (): void => void lastTransactions.get(connection)?.end();
+  // A listener for `error` would count as handling it.
+  connection.once('end', end).once(errorMonitor, end);
+}

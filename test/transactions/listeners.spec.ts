@@ -1,0 +1,215 @@
+import { describe, expect, test } from '@jest/globals';
+import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
+import { Locked, type LockService } from 'nestjs-redis-lock';
+import { defer, lastValueFrom } from 'rxjs';
+import type { EntityManager } from 'typeorm';
+import { NestFixture } from '../nest/support/nest-fixture.js';
+import { rejection } from '../support/outcomes.js';
+import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
+import { deferred } from '../support/wait-for.js';
+import { addInvoice, DatabaseFixture, nextNumber, pay } from './support/database.js';
+import { EARLIER_READ, outcomeOf, READ } from './support/invoices.js';
+import { OPENERS, type Opener } from './support/openers.js';
+
+type Work = (manager: EntityManager, locks: LockService) => Promise<unknown>;
+
+class Listeners {
+  @OnEvent('locked')
+  @Locked('invoice')
+  async locked(work: () => Promise<unknown>): Promise<void> {
+    await work();
+  }
+
+  @OnEvent('plain')
+  @OnEvent('locked')
+  async plain(work: () => Promise<unknown>, sibling?: () => Promise<unknown>): Promise<void> {
+    await (sibling ?? work)();
+  }
+}
+
+/** The transactions that don't show which calls they await. */
+const HIDING: [string, Opener][] = [
+  ['a query runner', OPENERS['a query runner']],
+  [
+    'an interceptor',
+    async (source, work) => source.transaction(async (manager) => lastValueFrom(defer(() => work(manager)))),
+  ],
+];
+
+describeWithRedis('A listener inside a transaction', () => {
+  describeWithMariadb('on MariaDB', () => {
+    const fixture = NestFixture.use();
+    const database = DatabaseFixture.use(fixture);
+
+    async function node() {
+      const parts = await database.node({ imports: [EventEmitterModule.forRoot()], providers: [Listeners] });
+      const events = parts.app.get(EventEmitter2);
+      /** Resolves with the outcome of the listener's work. */
+      const emit = async (event: string, work: () => Promise<unknown>, sibling?: () => Promise<unknown>) => {
+        const ended = deferred<string>();
+        const other = event === 'locked' ? (sibling ?? (async () => undefined)) : undefined;
+        events.emit(event, async () => outcomeOf(work()).then(ended.resolve), other);
+        return ended.promise;
+      };
+      return { ...parts, emit };
+    }
+
+    describe("that reads from its emitter's old snapshot", () => {
+      const lockedRead: Work = async (manager, locks) => locks.run('invoice', async () => nextNumber(manager));
+
+      test.each<[string, string, Work, string, string[]]>([
+        ['and only reads', 'locked', nextNumber, 'committed', ['emitter']],
+        ['and then writes', 'locked', addInvoice, 'staleRead', ['emitter']],
+        [
+          'and then writes on another connection',
+          'locked',
+          async (manager) => [await nextNumber(manager), await manager.dataSource.manager.transaction(addInvoice)],
+          'staleRead',
+          ['emitter'],
+        ],
+        [
+          'and writes after its locked call',
+          'plain',
+          async (manager, locks) => [await lockedRead(manager, locks), await pay(manager, 'listener')],
+          'staleRead',
+          ['emitter'],
+        ],
+        [
+          'between two writes',
+          'locked',
+          async (manager) => [await pay(manager, 'half'), await addInvoice(manager)],
+          'staleRead',
+          [],
+        ],
+        [
+          'after its last write',
+          'locked',
+          async (manager) => [await pay(manager, 'listener'), await nextNumber(manager)],
+          'committed',
+          ['emitter', 'listener'],
+        ],
+      ])('%s has all of its work committed, or none', async (_, event, work, outcome, payments) => {
+        const { source, locks, emit } = await node();
+        let listener: string | undefined;
+        const emitter = source.transaction(async (manager) => {
+          await manager.query(EARLIER_READ);
+          listener = await emit(event, async () => work(manager, locks));
+          await pay(manager, 'emitter');
+        });
+        expect([await outcomeOf(emitter), listener]).toEqual([
+          payments.length > 0 ? 'committed' : 'staleRead',
+          outcome,
+        ]);
+        expect([await database.payments(), await database.numbers()]).toEqual([payments, []]);
+      });
+
+      test('lets another listener of the event write', async () => {
+        const { source, emit } = await node();
+        await source.transaction(async (manager) => {
+          await manager.query(EARLIER_READ);
+          const [hasRead, sibling] = [deferred(), deferred<string>()];
+          const audit = async () => outcomeOf(hasRead.promise.then(async () => pay(manager, 'audit')));
+          await emit(
+            'locked',
+            async () => nextNumber(manager),
+            async () => audit().then(sibling.resolve),
+          ).then(() => hasRead.resolve());
+          await sibling.promise;
+        });
+        expect(await database.payments()).toEqual(['audit']);
+      });
+
+      test("without a lock doesn't count against the lock of its emitter", async () => {
+        const { source, locks, emit } = await node();
+        await source.transaction(async (manager) => {
+          await manager.query(EARLIER_READ);
+          await locks.run('payment', async () => {
+            await emit('plain', async () => nextNumber(manager));
+            await pay(manager, 'emitter');
+          });
+        });
+        expect(await database.payments()).toEqual(['emitter']);
+      });
+
+      test("with a handle doesn't guard the reads of its emitter", async () => {
+        const { source, locks, emit } = await node();
+        await source.transaction(async (manager) => {
+          await manager.query(EARLIER_READ);
+          let release!: () => Promise<unknown>;
+          await emit('plain', async () => locks.acquire('mail').then((lock) => (release = async () => lock.release())));
+          await addInvoice(manager).finally(release);
+        });
+        expect(await database.numbers()).toEqual([1]);
+      });
+    });
+
+    test('reads current rows behind the COMMIT', async () => {
+      const { source, emit } = await node();
+      const [hasLock, isCommitting] = [deferred(), deferred()];
+      source.subscribers.push({
+        beforeQuery: ({ query }) => void (query === 'COMMIT' && setImmediate(isCommitting.resolve)),
+      });
+      let listener!: Promise<string>;
+      await source.transaction(async (manager) => {
+        await manager.query(EARLIER_READ);
+        listener = emit('locked', async () => {
+          hasLock.resolve();
+          await isCommitting.promise;
+          await manager.query(READ);
+          await pay(source.manager, 'listener');
+        });
+        await hasLock.promise;
+      });
+      expect([await listener, await database.payments()]).toEqual(['committed', ['listener']]);
+    });
+
+    describe.each(HIDING)('of %s, which keeps a lock', (_, open) => {
+      const once = { wait: 0 };
+
+      test('lets the next call in, but not a listener', async () => {
+        const { source, locks, emit } = await node();
+        let refusal: unknown;
+        await open(source, async (manager) => {
+          await locks.run('invoice', async () => addInvoice(manager));
+          await emit('plain', async () => (refusal = await rejection(locks.run('invoice', () => 'entered', once))));
+          await locks.run('invoice', async () => addInvoice(manager), once);
+        });
+        expect([refusal, await database.numbers()]).toMatchObject([{ code: 'LOCK_BUSY' }, [1, 2]]);
+      });
+
+      test('runs a locked listener after the commit', async () => {
+        const { source, locks, emit } = await node();
+        let listener!: Promise<string>;
+        await open(source, async (manager) => {
+          await locks.run('invoice', async () => addInvoice(manager));
+          listener = emit('locked', async () => addInvoice(source.manager));
+          await locks.run('invoice', async () => addInvoice(manager));
+        });
+        expect([await listener, await database.numbers()]).toEqual(['committed', [1, 2, 3]]);
+      });
+
+      test("doesn't let in a callback that the locked call has left behind", async () => {
+        const { source, locks } = await node();
+        await open(source, async (manager) => {
+          const hasEnded = deferred();
+          let late!: Promise<unknown>;
+          await locks.run('invoice', async () => {
+            late = hasEnded.promise.then(async () => locks.run('invoice', () => 'entered', once));
+            await addInvoice(manager);
+          });
+          hasEnded.resolve();
+          expect(await rejection(late)).toMatchObject({ code: 'LOCK_BUSY' });
+        });
+      });
+
+      test("doesn't let in a call of a newer transaction, which would miss its writes", async () => {
+        const { source, locks } = await node();
+        await open(source, async (manager) => {
+          await locks.run('invoice', async () => addInvoice(manager));
+          const newer = source.transaction(async () => locks.run('invoice', () => 'entered', once));
+          expect(await rejection(newer)).toMatchObject({ code: 'LOCK_BUSY' });
+        });
+      });
+    });
+  });
+});
