@@ -69,13 +69,12 @@ describeWithRedisServer('Features built on locks:', () => {
       expect((await waitFor(() => candidate.leadership)).fencingToken).toBeGreaterThan(fencingToken);
     });
 
-    test("a result with a date is never worked out twice, and the release refuses today's form of it", async () => {
+    test('a result with a date is worked out once, and repeated with its date', async () => {
       let runs = 0;
       const pay = async ({ locks }: Version): Promise<unknown> =>
         locks.idempotent('payment', () => ({ run: ++runs, at: new Date(0) }), { wait: 0 });
       await pay(first);
-      const repeat = await pay(second).catch((error: unknown) => error);
-      expect(repeat).toMatchObject(second.checkout === release ? { httpStatus: 503 } : { at: new Date(0).toJSON() });
+      expect(await pay(second)).toEqual({ at: new Date(0), run: 1 });
       expect(runs).toBe(1);
     });
 

@@ -5,8 +5,8 @@ import { describeIf } from '../../support/redis.js';
 import { BuiltCommit } from './built-commit.js';
 import type { Checkout } from './checkout.js';
 
-/** 1.2.1, whose nodes run beside today's during a rolling update. */
-const LAST_RELEASE = new BuiltCommit('49004199135556b2d68f3a376c6d19da9312e6bb');
+/** 2.0.0, whose nodes run beside today's during a rolling update. */
+const LAST_RELEASE = new BuiltCommit('0a605d1276b26e20c5f6c16f66b954e4492ca8bb');
 
 const BUILD_TIMEOUT_MS = 10 * 60_000;
 
