@@ -137,7 +137,8 @@ describeWithRedis('A listener inside a transaction', () => {
           await manager.query(EARLIER_READ);
           let release!: () => Promise<unknown>;
           await emit('plain', async () => locks.acquire('mail').then((lock) => (release = async () => lock.release())));
-          await addInvoice(manager).finally(release);
+          await addInvoice(manager);
+          await release();
         });
         expect(await database.numbers()).toEqual([1]);
       });

@@ -40,7 +40,7 @@ export function describeKeptLocks(fixture: NestFixture, database: DatabaseFixtur
 
   test.each([
     ['startTransaction()', async (runner: QueryRunner) => runner.startTransaction()],
-    ['SQL', async (runner: QueryRunner) => runner.query('BEGIN')],
+    ['SQL', async (runner: QueryRunner) => runner.manager.query<void>('BEGIN')],
   ])('a forgotten runner that began with %s keeps its lock until its connection is closed', async (_, begin) => {
     const { app, source } = await node();
     const isPostgres = source.options.type === 'postgres';
@@ -49,7 +49,8 @@ export function describeKeptLocks(fixture: NestFixture, database: DatabaseFixtur
       await runner.connect();
       await begin(runner);
       await app.get(Invoices).add(runner.manager);
-      return (await runner.query(`SELECT ${isPostgres ? 'pg_backend_pid' : 'connection_id'}() AS id`))[0].id;
+      const sql = `SELECT ${isPostgres ? 'pg_backend_pid' : 'connection_id'}() AS id`;
+      return (await runner.manager.query<[{ id: number }]>(sql))[0].id;
     })();
     expect(await fixture.lockedKeys()).toEqual(['invoice']);
     await database.admin.query(isPostgres ? `SELECT pg_terminate_backend(${id})` : `KILL ${id}`);

@@ -3,7 +3,7 @@ import type { Transaction } from '../holding/transaction.js';
 import type { QueryRunnerLike } from './typeorm-types.js';
 
 /** The last transaction that was started by hand on each connection. */
-const lastTransactions = new WeakMap<EventEmitter, Transaction>();
+const lastTransactions = new WeakMap<object, Transaction>();
 
 /**
  * Ends a transaction with its connection. No hook reports that the database has closed that of a forgotten runner, whose
@@ -12,7 +12,7 @@ const lastTransactions = new WeakMap<EventEmitter, Transaction>();
 export async function endWithConnection(runner: QueryRunnerLike, transaction: Transaction): Promise<void> {
   const connection = await runner.connect().catch(() => undefined);
   if (!(connection instanceof EventEmitter)) return;
-  if (!lastTransactions.has(connection)) endLastTransactionWith(connection);
+  if (!lastTransactions.has(connection)) endLastTransactionWith(connection as EventEmitter);
   lastTransactions.set(connection, transaction);
 }
 
