@@ -7,9 +7,9 @@ import { NestFixture } from '../nest/support/nest-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
 import { deferred } from '../support/wait-for.js';
-import { addInvoice, DatabaseFixture, nextNumber, pay } from './support/database.js';
+import { addInvoice, DatabaseFixture, nextNumber, pay, type NodeParts } from './support/database.js';
 import { EARLIER_READ, outcomeOf, READ } from './support/invoices.js';
-import { OPENERS, type Opener } from './support/openers.js';
+import { OPENERS, rolledBack, type Opener } from './support/openers.js';
 
 type Work = (manager: EntityManager, locks: LockService) => Promise<unknown>;
 
@@ -21,9 +21,8 @@ class Listeners {
   }
 
   @OnEvent('plain')
-  @OnEvent('locked')
-  async plain(work: () => Promise<unknown>, sibling?: () => Promise<unknown>): Promise<void> {
-    await (sibling ?? work)();
+  async plain(work: () => Promise<unknown>): Promise<void> {
+    await work();
   }
 }
 
@@ -41,14 +40,13 @@ describeWithRedis('A listener inside a transaction', () => {
     const fixture = NestFixture.use();
     const database = DatabaseFixture.use(fixture);
 
-    async function node() {
-      const parts = await database.node({ imports: [EventEmitterModule.forRoot()], providers: [Listeners] });
+    async function node(lock?: NodeParts['lock']) {
+      const parts = await database.node({ imports: [EventEmitterModule.forRoot()], providers: [Listeners], lock });
       const events = parts.app.get(EventEmitter2);
       /** Resolves with the outcome of the listener's work. */
-      const emit = async (event: string, work: () => Promise<unknown>, sibling?: () => Promise<unknown>) => {
+      const emit = async (event: string, work: () => Promise<unknown>) => {
         const ended = deferred<string>();
-        const other = event === 'locked' ? (sibling ?? (async () => undefined)) : undefined;
-        events.emit(event, async () => outcomeOf(work()).then(ended.resolve), other);
+        events.emit(event, async () => outcomeOf(work()).then((outcome) => ended.resolve(outcome)));
         return ended.promise;
       };
       return { ...parts, emit };
@@ -103,28 +101,30 @@ describeWithRedis('A listener inside a transaction', () => {
         expect([await database.payments(), await database.numbers()]).toEqual([payments, []]);
       });
 
-      test('lets another listener of the event write', async () => {
+      test("prevents a write by the listener of its own event, but not by that of the emitter's next one", async () => {
         const { source, emit } = await node();
+        const outcomes: string[] = [];
         await source.transaction(async (manager) => {
           await manager.query(EARLIER_READ);
-          const [hasRead, sibling] = [deferred(), deferred<string>()];
-          const audit = async () => outcomeOf(hasRead.promise.then(async () => pay(manager, 'audit')));
-          await emit(
-            'locked',
-            async () => nextNumber(manager),
-            async () => audit().then(sibling.resolve),
-          ).then(() => hasRead.resolve());
-          await sibling.promise;
+          const hasEnded = deferred();
+          let next!: Promise<string>;
+          await emit('locked', async () => {
+            await nextNumber(manager);
+            next = emit('plain', async () => hasEnded.promise.then(async () => pay(manager, 'stale')));
+          });
+          // Its lock is kept, and its call has ended.
+          await manager.query('SELECT 1').then(() => hasEnded.resolve());
+          outcomes.push(await next, await emit('plain', async () => pay(manager, 'audit')));
         });
-        expect(await database.payments()).toEqual(['audit']);
+        expect([outcomes, await database.payments()]).toEqual([['staleRead', 'committed'], ['audit']]);
       });
 
-      test("without a lock doesn't count against the lock of its emitter", async () => {
+      test("under its emitter's lock can't write, while the emitter can", async () => {
         const { source, locks, emit } = await node();
         await source.transaction(async (manager) => {
           await manager.query(EARLIER_READ);
           await locks.run('payment', async () => {
-            await emit('plain', async () => nextNumber(manager));
+            expect(await emit('plain', async () => addInvoice(manager))).toBe('staleRead');
             await pay(manager, 'emitter');
           });
         });
@@ -143,6 +143,32 @@ describeWithRedis('A listener inside a transaction', () => {
         expect(await database.numbers()).toEqual([1]);
       });
     });
+
+    test('follows another listener into the kept lock, so that a rollback undoes both', async () => {
+      const { source, emit } = await node();
+      await rolledBack(
+        async (work) => source.transaction(work),
+        async (manager) => {
+          const add = async () => emit('locked', async () => addInvoice(manager));
+          expect([...(await Promise.all([add(), add()])), await nextNumber(manager)]).toEqual([
+            'committed',
+            'committed',
+            3,
+          ]);
+        },
+      );
+      expect(await database.numbers()).toEqual([]);
+    });
+
+    test('with a transaction of its own that has written gets only the default wait', async () => {
+      const { source, locks, emit } = await node({ wait: '200ms' });
+      await fixture.lockElsewhere('invoice');
+      const work = async (manager: EntityManager) => [
+        await pay(manager, 'row'),
+        await locks.run('invoice', () => 'ran'),
+      ];
+      expect(await emit('plain', async () => source.transaction(work))).toMatch(/^Lock(Timeout|Unavailable)Error/);
+    }, 30_000);
 
     test('reads current rows behind the COMMIT', async () => {
       const { source, emit } = await node();
@@ -176,6 +202,17 @@ describeWithRedis('A listener inside a transaction', () => {
           await locks.run('invoice', async () => addInvoice(manager), once);
         });
         expect([refusal, await database.numbers()]).toMatchObject([{ code: 'LOCK_BUSY' }, [1, 2]]);
+      });
+
+      test("that a listener took doesn't let in another listener after the transaction's own call", async () => {
+        const { source, locks, emit } = await node();
+        await open(source, async (manager) => {
+          await emit('plain', async () => locks.run('invoice', async () => addInvoice(manager)));
+          await locks.run('invoice', async () => addInvoice(manager));
+          expect(await emit('plain', async () => locks.run('invoice', () => 'entered', once))).toMatch(
+            /^LockBusyError/,
+          );
+        });
       });
 
       test('runs a locked listener after the commit', async () => {

@@ -1,3 +1,4 @@
+import { errorMonitor, type EventEmitter } from 'node:events';
 import { describe, expect, test } from '@jest/globals';
 import type { EntityManager, QueryRunner } from 'typeorm';
 import type { NestFixture } from '../../nest/support/nest-fixture.js';
@@ -57,6 +58,21 @@ export function describeKeptLocks(fixture: NestFixture, database: DatabaseFixtur
     await fixture.expectNothingLocked();
     await app.get(Invoices).add(source.manager);
     expect(await database.numbers()).toEqual([1]);
+  });
+
+  test("a connection that ends right behind the reply to COMMIT doesn't drop an idempotent result", async () => {
+    const { source, locks } = await node();
+    // Like the driver, this reports the end before the hooks of the query run.
+    const runner = source.createQueryRunner();
+    const connection = (await runner.connect()) as EventEmitter;
+    source.subscribers.unshift({
+      afterQuery: ({ query }) => void (query === 'COMMIT' && connection.emit(errorMonitor)),
+    });
+    await runner.startTransaction();
+    await locks.idempotent('payment', async () => pay(runner.manager, 'first'));
+    await runner.commitTransaction();
+    await runner.release();
+    expect(await locks.idempotent('payment', () => 'again')).toBe('first');
   });
 
   test('BEGIN and COMMIT in one text leave no transaction that keeps a lock or drops a result', async () => {

@@ -1,13 +1,13 @@
 // What follows a read from an old snapshot. If its call is awaited, the read throws, before the work can act on it. If
 // not, nobody would catch that error or repeat the work, so the read passes, and the writes after it throw instead.
 import type { LockScope } from '../../engine/holding/lock-scope.js';
-import { eventStep } from '../../engine/holding/scope-context.js';
+import { currentEvent, eventStep } from '../../engine/holding/scope-context.js';
 import { LockTransactionError } from '../../shared/lock.errors.js';
 import { Enlistment, rowGuardsOf } from './enlistment.js';
 import type { Transaction } from './transaction.js';
 import { LOCK_FIRST } from './warnings.js';
 
-/** Who sends statements in a transaction: its own work, or the listeners of one event that it has emitted. */
+/** Who sends statements in a transaction: its own work, or the listeners of one of its events, and of those that they emit. */
 interface Sender {
   hasWritten?: boolean;
   /** Set once a stale read of this sender has passed. */
@@ -22,9 +22,9 @@ const senders = new WeakMap<Transaction, Map<number, Sender>>();
 /** The calls that have tried a stale read. They may have taken its error for "not found". */
 const staleCalls = new WeakMap<LockScope, Error>();
 
-/** Whether a lock guards what the caller reads in a transaction. A listener's lock doesn't guard its emitter, or vice versa. */
+/** Whether a lock guards what the caller reads in a transaction. A listener's handle doesn't guard its emitter. */
 export function guardsCaller(guard: LockScope, transaction: Transaction): boolean {
-  return senderKey(transaction, Enlistment.find(guard)?.eventStep ?? OWN_WORK) === senderKey(transaction);
+  return senderKey(transaction) !== OWN_WORK || (Enlistment.find(guard)?.eventStep ?? 0) < transaction.beganAt;
 }
 
 /**
@@ -36,10 +36,10 @@ export function onStaleRead(guard: LockScope, transaction: Transaction, beganIn:
   const isListener = senderKey(transaction) !== OWN_WORK;
   const throws = !isListener && !seemsUnawaited(guard, transaction);
   const refusal = staleReadError(guard, throws, isListener, beganIn);
-  staleCalls.set(guard, refusal);
+  // A listener without a lock of its own inherits its emitter's, but the emitter hasn't seen its read.
+  if (!isListener || guard.enteredAt > eventStep()) staleCalls.set(guard, refusal);
   if (throws) throw (transaction.refusal = refusal);
-  // A call can return what it has read. A locked handler has nobody to return it to, so other listeners may still write.
-  if (!isListener || !guard.settings.isEventHandler) senderIn(transaction).refusal = refusal;
+  senderIn(transaction).refusal = refusal;
 }
 
 /**
@@ -69,8 +69,9 @@ function refusalOf(call: LockScope): Error | undefined {
   return staleCalls.get(call) ?? used?.find(({ refusal, beganAt }) => refusal && beganAt < call.enteredAt)?.refusal;
 }
 
-function senderKey({ beganAt }: Transaction, step = eventStep()): number {
-  return step > beganAt ? step : OWN_WORK;
+function senderKey({ beganAt }: Transaction): number {
+  const event = currentEvent();
+  return event && event.step > beganAt ? event.firstStep : OWN_WORK;
 }
 
 function senderIn(transaction: Transaction): Sender {

@@ -1,4 +1,5 @@
 import { errorMonitor, EventEmitter } from 'node:events';
+import { time } from '../../shared/time.js';
 import type { Transaction } from '../holding/transaction.js';
 import type { QueryRunnerLike } from './typeorm-types.js';
 
@@ -17,7 +18,11 @@ export async function endWithConnection(runner: QueryRunnerLike, transaction: Tr
 }
 
 function endLastTransactionWith(connection: EventEmitter): void {
-  const end = (): void => void lastTransactions.get(connection)?.end();
+  const end = (): void => {
+    const transaction = lastTransactions.get(connection);
+    // The reply to a `COMMIT` may have arrived in the same packet, and its hook must come first.
+    if (transaction?.isOpen) void time.pause(1).then(async () => transaction.end());
+  };
   // A listener for `error` would count as handling it.
   connection.once('end', end).once(errorMonitor, end);
 }
