@@ -39,6 +39,15 @@ class Team {
   @Type(() => User) lead = { id: 2, password: 'secret' };
 }
 
+class Transfer {
+  iban = 'DE89';
+}
+
+class Wallet {
+  @Type(() => Object, { discriminator: { property: 'kind', subTypes: [{ value: Transfer, name: 'transfer' }] } })
+  means = [new Transfer()];
+}
+
 @Exclude()
 class Closed {
   @Expose() id = 1;
@@ -150,6 +159,7 @@ describeWithRedis("Behind Nest's serializer, the repeat of an idempotent call on
     ['subclasses', [new Guest(), new Admin()], [SHOWN, SHOWN]],
     ['an entity in a class without rules', new Page([new Admin()]), { items: [SHOWN] }],
     ['plain data under @Type', new Team(), { lead: { id: 2 } }],
+    ['a subtype without rules under a discriminator', new Wallet(), { means: [{ iban: 'DE89', kind: 'transfer' }] }],
     ['a class that hides all other fields', new Closed(), { id: 1 }],
     ['an entity that serializes itself', new Price(), { cents: 12.5 }],
     [

@@ -10,7 +10,12 @@ export interface Class {
 interface Rule {
   readonly transformFn?: unknown;
   readonly typeFunction?: () => Class | undefined;
-  readonly options?: { readonly groups?: unknown; readonly since?: unknown; readonly until?: unknown };
+  readonly options?: {
+    readonly groups?: unknown;
+    readonly since?: unknown;
+    readonly until?: unknown;
+    readonly discriminator?: { readonly subTypes?: readonly { readonly value?: Class }[] };
+  };
 }
 
 const KINDS = ['exclude', 'expose', 'transform', 'type'] as const;
@@ -38,10 +43,14 @@ export class SerializerRules {
     return registries.length > 0 && isKnown ? new SerializerRules(registries, serializers) : undefined;
   }
 
-  /** The classes that have rules of their own. */
+  /** The classes that have rules of their own, and those that a discriminator looks for. */
   classes(): Class[] {
     const maps = this.registries.flatMap((registry) => KINDS.map((kind) => registry[`_${kind}Metadatas`]));
-    return [...new Set(maps.flatMap((map) => [...map.keys()]))];
+    const types = this.registries.flatMap((registry) => [...registry._typeMetadatas.values()]);
+    const subTypes = types
+      .flatMap((fields) => [...fields.values()].flat())
+      .flatMap(({ options }) => options?.discriminator?.subTypes ?? []);
+    return [...new Set([...maps.flatMap((map) => [...map.keys()]), ...subTypes.flatMap(({ value }) => value ?? [])])];
   }
 
   /** The rules of a class, including inherited ones, by names such as `exclude password`. */
