@@ -152,6 +152,29 @@ describeWithRedisServer("By default, the watchdog's thread", () => {
 describeWithTls("The watchdog's thread", () => {
   const fixture = LockFixture.use();
 
+  const hasSystemCa = process.allowedNodeEnvironmentFlags.has('--use-system-ca') && process.platform === 'linux';
+  const why = hasSystemCa ? '' : ' (does not apply: this Node has no --use-system-ca, or ignores SSL_CERT_FILE)';
+
+  (hasSystemCa ? test : test.skip)(`trusts the system's certificates if its process does${why}`, async () => {
+    const [certificate, port] = [new Certificate(), await freePort()];
+    fixture.closeLater(() => certificate.remove());
+    const admin = fixture.userClient({}, (await fixture.ownRedis(...certificate.serverArgs(port))).url);
+    const script = `
+      import { createLockClient } from 'nestjs-redis-lock/core';
+      const connection = { host: '127.0.0.1', port: ${port}, tls: {}, connectionName: 'app' };
+      await createLockClient({ connection }).acquire('order', { ttl: '9s', wait: '30s' });
+      process.stdin.resume();`;
+    const env = { ...process.env, SSL_CERT_FILE: certificate.file };
+    const child = execFile(process.execPath, ['--use-system-ca', '--input-type=module', '-e', script], {
+      env,
+      cwd: import.meta.dirname,
+    });
+    fixture.closeLater(() => void child.kill());
+    await waitFor(async () => (await connections(admin, 'app')) === 3);
+    // oxlint-disable-next-line jest/no-standalone-expect -- the linter doesn't see a conditional test
+    expect(child.exitCode).toBeNull();
+  });
+
   test('presents a renewed client certificate', async () => {
     const [own, first, second] = [new Certificate(), new Certificate(), new Certificate()];
     fixture.closeLater(() => [own, first, second].forEach((each) => each.remove()));

@@ -1,9 +1,10 @@
 import type { ClientSettings } from '../engine/model/settings.js';
 import type { RedisCredentialsProvider } from '../store/redis/login/credentials.js';
-import { tlsOptionsIn, toCloneableSource } from '../store/redis/options/cloneable-source.js';
+import { tlsOptionsIn, toCloneableSource, usesTls } from '../store/redis/options/cloneable-source.js';
 import { isReplaced } from '../store/redis/ioredis/is-mock.js';
 import type { RedisConnectionSource } from '../store/redis/ioredis/open-connection.js';
 import type { ClientSource } from './messages.js';
+import { trustedCertificates } from './trusted-certificates.js';
 
 interface Servers {
   readonly connection: RedisConnectionSource | undefined;
@@ -21,9 +22,11 @@ export function toClientSource({ connection, nodes, credentials }: Servers, sett
   if ([connection ?? nodes].flat().some(isReplaced)) throw new Error('ioredis or its client is a mock');
   const { prefix, commandTimeoutMs, nodeTimeoutMs, fencing, maxBlockedMs } = settings;
   const source = { connection: connection && toCloneableSource(connection), nodes: nodes?.map(toCloneableSource) };
+  const all = [source.connection ?? source.nodes].flat();
   return {
     ...source,
-    tls: [source.connection ?? source.nodes].flat().flatMap(tlsOptionsIn),
+    tls: all.flatMap(tlsOptionsIn),
+    certificates: all.some(usesTls) ? trustedCertificates() : undefined,
     hasCredentials: credentials !== undefined,
     prefix,
     commandTimeoutMs,

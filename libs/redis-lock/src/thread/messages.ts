@@ -8,6 +8,8 @@ export interface ClientSource {
   readonly nodes: readonly RedisConnectionSource[] | undefined;
   /** The objects with TLS options inside the two. A clone keeps their identity. */
   readonly tls: readonly object[];
+  /** What the owner trusts by default, if it uses TLS. */
+  readonly certificates: readonly string[] | undefined;
   /** Whether nothing may connect before the owner has sent a secret. */
   readonly hasCredentials: boolean;
   readonly prefix: string;

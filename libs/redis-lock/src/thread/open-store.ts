@@ -3,10 +3,12 @@ import { Login, type Secret } from '../store/redis/login/login.js';
 import { RedisLockStore } from '../store/redis/redis.store.js';
 import { RedlockLockStore } from '../store/redlock/redlock.store.js';
 import type { ClientSource } from './messages.js';
+import { trust } from './trusted-certificates.js';
 
 /** Connects the standby thread to the servers of a client. */
 export function openStore(source: ClientSource, secretOf: (node: number) => Promise<Secret | undefined>): LockStore {
   const { connection, nodes = [], prefix, commandTimeoutMs, nodeTimeoutMs, fencing } = source;
+  trust(source.certificates);
   // The owner has the same connections, and reports their problems.
   const warnings = { warn: (): void => undefined };
   const options = { prefix, commandTimeoutMs, warnings };

@@ -43,6 +43,13 @@ export function tlsOptionsIn(source: unknown): object[] {
   return [...own, ...[cluster, options?.redisOptions].flat().flatMap(tlsOptionsIn)];
 }
 
+/** Whether any connection of a cloneable source is encrypted. */
+export function usesTls(source: unknown): boolean {
+  if (typeof source === 'string') return /^\s*rediss:/i.test(source);
+  const { tls, sentinelTLS, cluster = [], options } = Object(source) as RedisOptions & Partial<RedisClusterNodes>;
+  return Boolean(tls ?? sentinelTLS) || [cluster, options?.redisOptions ?? []].flat().some(usesTls);
+}
+
 function toCloneable<Options extends object>(options: Options): Options {
   const kept = Object.entries(options).filter(([name, value]) => !REPLACED.includes(name) && !DEFAULTS.includes(value));
   return Object.fromEntries(kept) as Options;

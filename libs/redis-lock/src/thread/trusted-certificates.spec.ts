@@ -1,0 +1,35 @@
+import tls from 'node:tls';
+import { afterEach, expect, jest, test } from '@jest/globals';
+import { resolveClientSettings } from '../client/options/lock-settings.js';
+import { toClientSource } from './client-source.js';
+import { trust } from './trusted-certificates.js';
+
+const { getCACertificates, setDefaultCACertificates } = tls as Record<string, unknown>;
+
+/** Stands for a Node that has both functions. Returns the mock of the second. */
+function trusting(certificates: string[]): jest.Mock {
+  const set = jest.fn();
+  Object.assign(tls, { getCACertificates: () => certificates, setDefaultCACertificates: set });
+  return set;
+}
+
+afterEach(() => void Object.assign(tls, { getCACertificates, setDefaultCACertificates }));
+
+test.each([
+  [true, { connection: 'rediss://cache' }],
+  [true, { connection: { host: 'cache', tls: {} } }],
+  [true, { connection: { cluster: ['rediss://cache'] } }],
+  [true, { connection: { cluster: ['cache:6379'], options: { redisOptions: { tls: {} } } } }],
+  [true, { nodes: ['redis://one', 'rediss://two', 'redis://three'] }],
+  [false, { connection: { cluster: ['redis://cache'] } }],
+])("the thread gets the owner's certificates: %s for %j", (isSent, servers) => {
+  trusting(['system']);
+  const all = { connection: undefined, nodes: undefined, credentials: undefined, ...servers };
+  expect(toClientSource(all, resolveClientSettings({}, 'test')).certificates).toEqual(isSent ? ['system'] : undefined);
+});
+
+test('the thread replaces its certificates only if they differ', () => {
+  const set = trusting(['bundled']);
+  for (const certificates of [undefined, ['bundled'], ['bundled', 'system']]) trust(certificates);
+  expect(set.mock.calls).toEqual([[['bundled', 'system']]]);
+});
