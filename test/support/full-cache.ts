@@ -1,15 +1,18 @@
+import { expect } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import type { LockClient } from 'nestjs-redis-lock/core';
+
+/** What follows the description of an eviction in its error. */
+export const EVICTION_ADVICE =
+  ', so an idempotent call that finds no result may have run before; raise maxmemory, or move any cache to another ' +
+  "server and set maxmemory-policy noeviction; to accept that work may run twice, set warnings: { EVICTION_ENABLED: 'off' }.";
 
 /** What an idempotent call throws while Redis evicts keys. */
 export const EVICTING = {
   code: 'LOCK_UNAVAILABLE',
   retryable: true,
   mayHaveRun: false,
-  message:
-    'Redis is nearly full and has evicted keys, so an idempotent call that finds no result may have run before; raise ' +
-    'maxmemory, or move any cache to another server and set maxmemory-policy noeviction; to accept that work may run ' +
-    "twice, set warnings: { EVICTION_ENABLED: 'off' }. Check Redis and the network, then retry.",
+  message: expect.stringContaining(EVICTION_ADVICE),
 };
 
 /** The arguments of a Redis that evicts the key that expires first. */

@@ -12,6 +12,7 @@ import { Network } from './network.mjs';
  * @property {boolean} [shardsChannels] channels have slots too, and scripts can't publish outside their own
  * @property {Record<string, string>} [notInScripts] commands that scripts may not call, with their errors
  * @property {string} [info] the service's full reply to INFO
+ * @property {[string, string][]} [infoEdits] Lua patterns in the server's own reply to INFO, and their replacements
  * @property {(command: string[]) => string | undefined} [refuses] returns the error if the service rejects the command
  */
 
@@ -23,6 +24,17 @@ const standardSlotOf = (key) => slotOf(/.*\{(.*)\}.*/s.exec(key)?.[1] ?? key);
 
 /** INFO is "not supported for scripts" in the command tables of Redis Cloud and Redis Software. */
 export const ENTERPRISE = { notInScripts: { INFO: 'ERR This Redis command is not allowed from script' } };
+
+/**
+ * Redis Cloud and Azure Managed Redis reportedly leave `maxmemory` out of INFO, and Azure hides the address of a replica.
+ * @type {Profile}
+ */
+export const ENTERPRISE_INFO = {
+  infoEdits: [
+    ['\nmaxmemory:[^\n]*', ''],
+    ['ip=[^,]*,port=%d+', 'ip=0.0.0.0,port=0'],
+  ],
+};
 
 /** Redis 6.0 doesn't support `SET … GET`. */
 export const REDIS_6_0 = {
@@ -41,7 +53,7 @@ export const ENVOY = {
 /** The services that the manual lists as tested against their rules. @satisfies {Record<string, Profile>} */
 export const PROFILES = {
   // Redis Cloud, Redis Enterprise, and Azure Managed Redis with the Enterprise clustering policy
-  'a sharded endpoint': { slotOf },
+  'a sharded endpoint': { slotOf, ...ENTERPRISE_INFO },
   'standard hashing': { slotOf: standardSlotOf },
   'standard hashing with the Cluster API': { slotOf: standardSlotOf, clusterApi: true },
   // "Use a Lua script" in the user guide of ApsaraDB for Redis, without its check of a script's text
@@ -91,11 +103,12 @@ export class Service {
    */
   #translate(command) {
     const [name = '', first = '', ...rest] = command;
-    const { clusterApi, shardsChannels, info, refuses } = this.profile;
+    const { clusterApi, shardsChannels, info, infoEdits, refuses } = this.profile;
     const refusal = refuses?.(command);
     if (refusal) return failure(refusal);
     switch (name.toUpperCase()) {
       case 'INFO':
+        if (infoEdits) return ['EVAL', EDITED_INFO, '0', first || 'default', ...infoEdits.flat()];
         return info === undefined ? command : ['ECHO', info];
       case 'CLUSTER':
         if (!clusterApi) return failure('ERR command is not allowed');
@@ -135,6 +148,10 @@ ${lua}`;
     return restricted;
   }
 }
+
+const EDITED_INFO = `local info = redis.call('INFO', ARGV[1])
+for at = 2, #ARGV, 2 do info = info:gsub(ARGV[at], ARGV[at + 1]) end
+return info`;
 
 const answer = (/** @type {string} */ lua) => ['EVAL', `return ${lua}`, '0'];
 const failure = (/** @type {string} */ error) => [...answer('{err = ARGV[1]}'), error];

@@ -325,17 +325,34 @@ describeWithRedisServer('A lock without the option "replicas"', () => {
       await ask(master, 'ACL', 'SETUSER', 'default', '+wait');
       await waitFor(async () => waitsDuring(master, async () => lockOnce(client)));
       expect(await waitsDuring(master, async () => lockOnce(client))).toBe(1);
+      expect(await client.health({ timeout: '10s' })).toMatchObject({ status: 'up' });
     });
 
-    test('tries WAIT only once where that is forbidden, and then does without', async () => {
+    test('tries WAIT only once where that is forbidden, and then does without and reports it', async () => {
       const { master, replicas, connection } = await group(2);
       await ask(master, 'ACL', 'SETUSER', 'default', '-wait');
       const [client, idle] = [fixture.client({ connection }), fixture.client({ connection })];
       await connected(idle);
       expect([await lockOnce(client), await lockOnce(client), await waitsOn(master)]).toEqual(['done', 'done', 1]);
+      expect(fixture.warnings).toEqual([expect.stringMatching(/^\[COMMAND_REFUSED] Redis refuses WAIT.*Grant \+wait/)]);
       await remove(master, replicas);
-      expect([await client.health(), await idle.health()]).toMatchObject([{ status: 'up' }, { status: 'up' }]);
-      expect(fixture.warnings).toEqual([]);
+      const degraded = {
+        status: 'degraded',
+        problems: [{ reason: 'replicas_missing', message: expect.stringContaining('+wait') }],
+      };
+      expect([await client.health(), await idle.health()]).toMatchObject([degraded, degraded]);
+      expect(await fixture.client({ connection, replicas: false }).health()).toMatchObject({ status: 'up' });
+    });
+
+    test("is refused as unavailable while they are gone, although it waits behind another node's attempt", async () => {
+      const { master, replicas, connection } = await group(2);
+      const client = fixture.client({ connection, ...IMPATIENT });
+      await connected(client);
+      await remove(master, replicas);
+      await fixture.client({ connection, replicas: false }).acquire('order');
+      expect(await client.health({ timeout: '10s' })).toMatchObject(DOWN);
+      expect(await rejection(lockOnce(client))).toMatchObject(REFUSED);
+      expect(await rejection(client.acquire('order', { replicas: false }))).toMatchObject({ code: 'LOCK_TIMEOUT' });
     });
 
     test.each([

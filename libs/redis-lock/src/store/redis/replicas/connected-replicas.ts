@@ -5,6 +5,7 @@ import { toSentence, withoutReply } from '../errors/health-problems.js';
 import { isRefusal } from '../errors/redis-errors.js';
 import type { RefusalWatch, Probe, Refusal } from '../server/refusal-watch.js';
 import { NO_INFO, NO_WAIT, type RedisConnection } from '../connection/redis-connection.js';
+import { WAIT_REFUSED } from './default-replicas.js';
 import { quorumSize } from './replica-pool.js';
 
 /** How many replicas must have a lock. */
@@ -17,6 +18,7 @@ export const LOST_REPLICAS_REMEDY =
 
 const LOST_REPLICAS = new LockUnavailableError('ping', `no replica is working; ${LOST_REPLICAS_REMEDY}`, {
   retryable: false,
+  summary: `no replica is working; ${LOST_REPLICAS_REMEDY}`,
 });
 
 /** Tracks whether servers have as many replicas as locks wait for, according to the latest count. */
@@ -89,7 +91,8 @@ export class ConnectedReplicas {
       const refusal = this.refusals.get(server) ?? this.shortageOf(server) ?? this.watches.get(server)?.seen;
       if (refusal) return [{ reason: 'replicas_missing', message: toSentence(withoutReply(refusal.what)) }];
     }
-    return [];
+    const isOff = servers.some(({ defaultReplicas }) => defaultReplicas?.refusesWait);
+    return isOff ? [{ reason: 'replicas_missing', message: WAIT_REFUSED }] : [];
   }
 
   private needed(server: RedisConnection): number {

@@ -1,5 +1,6 @@
 import { runInBackground } from '../../../shared/async-context.js';
 import { time } from '../../../shared/time.js';
+import type { Notices } from '../../../shared/warnings.js';
 import type { Redis } from 'ioredis';
 import type { ReplicaDemand } from '../../lock-store.js';
 import { runIdOf } from '../ioredis/ready-check.js';
@@ -10,6 +11,11 @@ export const ENOUGH_REPLICAS = 2;
 
 /** The shortest time between two counts of a master that has too few replicas or refuses WAIT, in ms. */
 const RECOUNT_MS = 5_000;
+
+/** What a refused WAIT means on a master with enough replicas. */
+export const WAIT_REFUSED =
+  'Redis refuses WAIT, so locks wait for no replica, and a failover can lose them. Grant +wait to this user on every ' +
+  'server, or set "replicas: false" to accept that.';
 
 /** What all connections of a store share, if its locks wait for a replica by default. */
 export interface ReplicaDefault {
@@ -27,13 +33,15 @@ export class DefaultReplicas {
   demand: ReplicaDemand | undefined;
   /** When to count again, in ms of the monotonic clock. Infinity if no count could raise the demand. */
   private recountAt = Infinity;
-  private refusesWait = false;
+  /** Whether locks would wait, if the server didn't refuse WAIT. */
+  refusesWait = false;
 
   constructor(
     private readonly redis: Redis,
     private readonly shared: ReplicaDefault,
     /** Called whenever a count shows that locks wait. */
     private readonly onDemand: () => void,
+    private readonly warnings: Notices,
   ) {}
 
   /** Call this with the server's INFO after each connect. */
@@ -60,6 +68,8 @@ export class DefaultReplicas {
 
   /** The server refuses WAIT, so its locks do without until it accepts one. */
   onNoWait(): void {
+    if (!this.demand) return;
+    this.warnings.warn('COMMAND_REFUSED', WAIT_REFUSED);
     this.refusesWait = true;
     this.demand = undefined;
     this.recountAt = time.now() + RECOUNT_MS;
