@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { ApolloDriver } from '@nestjs/apollo';
+import { ApolloDriver, type ApolloDriverConfig } from '@nestjs/apollo';
 import { GraphQLModule, Query, ResolveField, Resolver, Subscription } from '@nestjs/graphql';
 import { Locked, LockedHandler, type LockedOptions } from 'nestjs-redis-lock';
 import { describeWithRedis } from '../../support/redis.js';
@@ -45,6 +45,43 @@ describeWithRedis('The start of an app with a locked GraphQL field', () => {
       /HANDLER_NOT_INTERCEPTED.*Orders\.total does nothing.*fieldResolverEnhancers: \['interceptors'\]\./,
     );
     expect(failure).toEqual(Array(count).fill(refusal));
+  });
+
+  test.each([
+    ['changes the given options, which Nest reads', true, [1, []]],
+    ['returns a copy of them, which Nest ignores', false, [0, [expect.stringContaining("in a driver's defaults")]]],
+  ])('follows what happens if a driver turns on interceptors and %s', async (_, isInPlace, expected) => {
+    class Driver extends ApolloDriver {
+      override async mergeDefaultOptions(options: ApolloDriverConfig): Promise<ApolloDriverConfig> {
+        const changed = Object.assign(isInPlace ? options : { ...options }, {
+          fieldResolverEnhancers: ['interceptors'],
+        });
+        return super.mergeDefaultOptions(changed);
+      }
+    }
+    @Resolver('Order')
+    class Orders {
+      @Query('order')
+      order() {
+        return {};
+      }
+
+      @ResolveField('total')
+      @LockedHandler('total')
+      async total() {
+        return Number(await fixture.isLocked('total'));
+      }
+    }
+    const imports = [GraphQLModule.forRoot({ driver: Driver, typeDefs })];
+    const server = await fixture.server({
+      imports,
+      providers: [Orders],
+      lock: { warnings: { HANDLER_NOT_INTERCEPTED: 'warn' } },
+    });
+    const { json } = await server.post('/graphql', { query: '{ order { total } }' });
+    expect([(json as { data: { order: { total: number } } }).data.order.total, fixture.logs.of('warn')]).toEqual(
+      expected,
+    );
   });
 
   test("fails for @Locked on a subscription that returns a promise, unless it's meant for the setup", async () => {

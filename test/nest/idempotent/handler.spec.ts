@@ -1,6 +1,6 @@
 // Longer than other specs, because one application serves every kind of repeated request.
 import { describe, expect, test } from '@jest/globals';
-import { BadRequestException, HttpException, Res } from '@nestjs/common';
+import { Controller, Post, BadRequestException, HttpException, Res } from '@nestjs/common';
 import { IdempotentHandler, LockArgumentError } from 'nestjs-redis-lock';
 import { NestFixture, PLATFORMS, type Platform } from '../support/nest-fixture.js';
 import type { TestResponse, TestServer } from '../support/test-server.js';
@@ -116,6 +116,29 @@ describeWithRedis('@IdempotentHandler', () => {
         expect((await server.post('/optional', {}, KEY)).json).toEqual({ charge: 3 });
       expect((await server.post('/optional', {}, { 'idempotency-key': '' })).status).toBe(400);
       expect((await server.post('/payments', {}, withKey('x'.repeat(255)))).status).toBe(202);
+    });
+
+    test(`points a webhook without a key to @Idempotent in the log, once, on ${platform}`, async () => {
+      @Controller()
+      class Hooks {
+        @Post('strict')
+        @IdempotentHandler('strict')
+        async strict(): Promise<void> {}
+
+        @Post('lenient')
+        @IdempotentHandler('lenient:<body.id>', { required: false })
+        async lenient(): Promise<void> {}
+      }
+      const server = await fixture.server({ platform, controllers: [Hooks], lock: { warnings: 'throw' } });
+      const statuses: number[] = [];
+      for (const path of ['/strict', '/strict', '/lenient', '/lenient'])
+        statuses.push((await server.post(path, { id: 1 })).status);
+      expect(statuses).toEqual([400, 400, 201, 201]);
+      expect(fixture.logs.of('warn')).toEqual(
+        ['strict', 'lenient'].map((name) =>
+          expect.stringMatching(`Hooks.${name}: .*If it's a webhook, use @Idempotent`),
+        ),
+      );
     });
 
     test(`keeps the responses of two accounts with the same key apart on ${platform}`, async () => {

@@ -128,6 +128,9 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     'ann:undefined',
     'ann:null',
     'ann-null',
+    'ann:pay-undefined',
+    'ann:pay_undefined-7',
+    'ann:orders/null:7',
     'ann:NaN:7',
     'ann:"9b2c":undefined',
     'ann:"9b2c":null',
@@ -149,6 +152,7 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
       'undefinedness',
       'annulled',
       'job:null-check',
+      'job:not-null-check',
       'report:{"until":null}',
     ])
       await orders.computed(key);

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { CLIENT_OPTIONS, DEFAULTS, LOCK_OPTIONS } from '../client/options/option-table.js';
-import { warnIfMeantAsSeconds } from './duration-unit-warning.js';
+import { assertNotSeconds, warnIfMeantAsSeconds } from './duration-unit-warning.js';
 import { lockSubject } from './invalid-option.js';
 import { Warnings } from './warnings.js';
 
@@ -27,6 +27,7 @@ test.each([
   [{ replicas: { ack: 1, timeout: 1 } }, 'replicas.timeout: 1'],
   [{ wait: 60 }, 'wait: 60'],
   [{ keep: 86_400 }, 'keep: 86400'],
+  [{ keep: 2_592_000 }, 'keep: 2592000'],
 ])('warns about %j', (options, text) => {
   expect(logged(options)).toEqual([expect.stringContaining(`${text} means`)]);
 });
@@ -39,6 +40,20 @@ test.each([
 ])('accepts the plausible values %j', (options) => {
   expect(logged(options)).toEqual([]);
 });
+
+test.each([300, 1_800, 3_600, 36_000, 86_400, 2_592_000, 31_536_000])(
+  "a decorator's keep: %i needs its unit",
+  (keep) => {
+    expect(() => assertNotSeconds('keep', keep, 'pay')).toThrow(`Write '${keep}s'`);
+  },
+);
+
+test.each([1_500, 5e3, 9e4, 36e5, 864e5, 2592e6, 2 ** 31 - 1, '2592000s'])(
+  "a decorator's keep: %p is accepted",
+  (keep) => {
+    expect(() => assertNotSeconds('keep', keep, 'pay')).not.toThrow();
+  },
+);
 
 test('logs each option once', () => {
   expect(logged({ ttl: 30, wait: 5 }, { ttl: 10 }, { wait: 1 })).toHaveLength(2);

@@ -23,6 +23,15 @@ export function throwCoalesceNeedsOneKey(subject: Subject): never {
   );
 }
 
+/** @throws LockArgumentError */
+export function throwCoalesceNeedsValue(subject: Subject): never {
+  throw argumentError(
+    subject,
+    'work with "coalesce" resolved to an Observable, which each caller would run again. Await it in the work, with ' +
+      "lastValueFrom. If it's shared or has run already, set returns: 'promise', or with run, return it inside an object.",
+  );
+}
+
 /** @throws LockArgumentError if `coalesce` is set where it doesn't apply. */
 export function assertNoCoalesce({ coalesce }: RunOptions, subject: Subject): void {
   if (coalesce === undefined) return;
