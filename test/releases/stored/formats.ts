@@ -14,6 +14,7 @@ export const FORMATS: readonly Format[] = [
   { commit: '01d251076a5eb5422b5ee1c10739954b0d1b47fc' },
   { commit: '767d4c2ca46a789264453b36e8568217d7c6f284' },
   { commit: 'c8c93ecfadd06ee95382e5f8e891f3ffe2f5798e' },
+  { commit: 'b752980e1379e9254e054f91d4a62e8b8737566e' },
 ];
 
 /** Whether `commit` stores what the commit `first` introduced. Both may be short hashes. */

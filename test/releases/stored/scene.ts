@@ -45,6 +45,9 @@ class Card extends Account {
 /** A result with each type that JSON loses. */
 export const TYPED_RESULT = { at: [new Date(MONDAY)], customer: new Customer(), card: new Card() };
 
+/** Its paths would be far longer than its JSON. */
+export const LINKED_RESULT = { ['k'.repeat(1_000)]: Array.from({ length: 70 }, () => new Date(MONDAY)) };
+
 export const BUYERS = [1, 2, 2 ** 31 - 1];
 export const CATALOGUE = { items: [{ id: 1, name: '茶 🍵', cents: 450 }] };
 export const PAYMENT = { id: 'p1', orderId: '1', cents: 450 };

@@ -28,6 +28,7 @@ import {
   dailyJob,
   HOST,
   KEYS,
+  LINKED_RESULT,
   MONDAY,
   PAYMENT,
   RESULTS,
@@ -217,6 +218,12 @@ function libraryTests(name: string): void {
         expect([instanceToPlain(customer), JSON.stringify(card)]).toEqual([{ id: 7 }, '{"pin":"secret"}']);
         expect(() => customer.label).toThrow(library.LockAnswerNotKeptError);
         expect(() => instanceToPlain(card)).toThrow(library.LockAnswerNotKeptError);
+      });
+    }
+
+    if (has('b752980')) {
+      test('a result with long paths gets its dates back', async () => {
+        expect(await locks.idempotent('result:linked', () => 'ran again')).toEqual(LINKED_RESULT);
       });
     }
 
