@@ -102,7 +102,7 @@ describeWithRedis('A listener inside a transaction', () => {
       });
 
       test("prevents a write by the listener of its own event, but not by that of the emitter's next one", async () => {
-        const { source, emit } = await node();
+        const { source, locks, emit } = await node();
         const outcomes: string[] = [];
         await source.transaction(async (manager) => {
           await manager.query(EARLIER_READ);
@@ -110,7 +110,8 @@ describeWithRedis('A listener inside a transaction', () => {
           let next!: Promise<string>;
           await emit('locked', async () => {
             await nextNumber(manager);
-            next = emit('plain', async () => hasEnded.promise.then(async () => pay(manager, 'stale')));
+            const write = async () => hasEnded.promise.then(async () => pay(manager, 'stale'));
+            next = locks.detached(async () => emit('plain', write));
           });
           // Its lock is kept, and its call has ended.
           await manager.query('SELECT 1').then(() => hasEnded.resolve());
@@ -125,6 +126,8 @@ describeWithRedis('A listener inside a transaction', () => {
           await manager.query(EARLIER_READ);
           await locks.run('payment', async () => {
             expect(await emit('plain', async () => addInvoice(manager))).toBe('staleRead');
+            const elsewhere = async () => [await nextNumber(manager), await pay(source.manager, 'stale')];
+            expect(await emit('plain', elsewhere)).toBe('staleRead');
             await pay(manager, 'emitter');
           });
         });

@@ -19,8 +19,8 @@ const OWN_WORK = 0;
 
 const senders = new WeakMap<Transaction, Map<number, Sender>>();
 
-/** The calls that have tried a stale read. They may have taken its error for "not found". */
-const staleCalls = new WeakMap<LockScope, Error>();
+/** The calls under which a stale read was tried, by sender. They may have taken its error for "not found". */
+const staleCalls = new WeakMap<LockScope, Map<number, Error>>();
 
 /** Whether a lock guards what the caller reads in a transaction. A listener's handle doesn't guard its emitter. */
 export function guardsCaller(guard: LockScope, transaction: Transaction): boolean {
@@ -36,8 +36,9 @@ export function onStaleRead(guard: LockScope, transaction: Transaction, beganIn:
   const isListener = senderKey(transaction) !== OWN_WORK;
   const throws = !isListener && !seemsUnawaited(guard, transaction);
   const refusal = staleReadError(guard, throws, isListener, beganIn);
-  // A listener without a lock of its own inherits its emitter's, but the emitter hasn't seen its read.
-  if (!isListener || guard.enteredAt > eventStep()) staleCalls.set(guard, refusal);
+  // A listener without a lock of its own inherits its emitter's, whose own writes must still pass.
+  const reader = isListener && guard.enteredAt < eventStep() ? eventStep() : OWN_WORK;
+  staleCalls.set(guard, (staleCalls.get(guard) ?? new Map<number, Error>()).set(reader, refusal));
   if (throws) throw (transaction.refusal = refusal);
   senderIn(transaction).refusal = refusal;
 }
@@ -66,12 +67,16 @@ export function onWrite(transaction: Transaction | undefined): void {
 /** A parallel call goes on after its transaction has been refused and rolled back. Its write would commit by itself. */
 function refusalOf(call: LockScope): Error | undefined {
   const used = Enlistment.find(call)?.footprint.transactions;
-  return staleCalls.get(call) ?? used?.find(({ refusal, beganAt }) => refusal && beganAt < call.enteredAt)?.refusal;
+  const stale = staleCalls.get(call);
+  return (
+    stale?.get(OWN_WORK) ??
+    stale?.get(eventStep()) ??
+    used?.find(({ refusal, beganAt }) => refusal && beganAt < call.enteredAt)?.refusal
+  );
 }
 
 function senderKey({ beganAt }: Transaction): number {
-  const event = currentEvent();
-  return event && event.step > beganAt ? event.firstStep : OWN_WORK;
+  return currentEvent()?.steps.find((step) => step > beganAt) ?? OWN_WORK;
 }
 
 function senderIn(transaction: Transaction): Sender {
