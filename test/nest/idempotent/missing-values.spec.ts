@@ -153,6 +153,7 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
       'annulled',
       'job:null-check',
       'job:not-null-check',
+      'migration:email-not-null',
       'report:{"until":null}',
     ])
       await orders.computed(key);

@@ -43,9 +43,23 @@ class Transfer {
   iban = 'DE89';
 }
 
+class Manager extends User {}
+
+const otherTransfer = new (class Transfer {
+  cents = 5;
+})();
+
 class Wallet {
-  @Type(() => Object, { discriminator: { property: 'kind', subTypes: [{ value: Transfer, name: 'transfer' }] } })
-  means = [new Transfer()];
+  @Type(() => Object, {
+    discriminator: {
+      property: 'kind',
+      subTypes: [
+        { value: Transfer, name: 'transfer' },
+        { value: Manager, name: 'manager' },
+      ],
+    },
+  })
+  means = [new Transfer(), new Manager()];
 }
 
 @Exclude()
@@ -159,7 +173,17 @@ describeWithRedis("Behind Nest's serializer, the repeat of an idempotent call on
     ['subclasses', [new Guest(), new Admin()], [SHOWN, SHOWN]],
     ['an entity in a class without rules', new Page([new Admin()]), { items: [SHOWN] }],
     ['plain data under @Type', new Team(), { lead: { id: 2 } }],
-    ['a subtype without rules under a discriminator', new Wallet(), { means: [{ iban: 'DE89', kind: 'transfer' }] }],
+    [
+      'subtypes without rules of their own under a discriminator',
+      new Wallet(),
+      {
+        means: [
+          { iban: 'DE89', kind: 'transfer' },
+          { ...SHOWN, kind: 'manager' },
+        ],
+      },
+    ],
+    ["a class with a subtype's name", otherTransfer, { cents: 5 }],
     ['a class that hides all other fields', new Closed(), { id: 1 }],
     ['an entity that serializes itself', new Price(), { cents: 12.5 }],
     [

@@ -344,15 +344,15 @@ describeWithRedisServer('A lock without the option "replicas"', () => {
       expect(await fixture.client({ connection, replicas: false }).health()).toMatchObject({ status: 'up' });
     });
 
-    test("is refused as unavailable while they are gone, although it waits behind another node's attempt", async () => {
+    test('is refused as unavailable on every node while they are gone, but times out behind a real holder', async () => {
       const { master, replicas, connection } = await group(2);
-      const client = fixture.client({ connection, ...IMPATIENT });
-      await connected(client);
+      const nodes = [1, 2].map(() => fixture.client({ connection, ...IMPATIENT, wait: '5s' }));
+      await Promise.all(nodes.map(async (node) => connected(node)));
+      await fixture.client({ connection }).acquire('import');
       await remove(master, replicas);
-      await fixture.client({ connection, replicas: false }).acquire('order');
-      expect(await client.health({ timeout: '10s' })).toMatchObject(DOWN);
-      expect(await rejection(lockOnce(client))).toMatchObject(REFUSED);
-      expect(await rejection(client.acquire('order', { replicas: false }))).toMatchObject({ code: 'LOCK_TIMEOUT' });
+      const errors = await Promise.all(nodes.map(async (node) => rejection(lockOnce(node))));
+      expect(errors).toMatchObject([REFUSED, REFUSED]);
+      expect(await rejection(nodes[0]!.acquire('import', { wait: '2s' }))).toMatchObject({ code: 'LOCK_TIMEOUT' });
     });
 
     test.each([

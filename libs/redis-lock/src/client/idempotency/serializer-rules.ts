@@ -43,14 +43,18 @@ export class SerializerRules {
     return registries.length > 0 && isKnown ? new SerializerRules(registries, serializers) : undefined;
   }
 
-  /** The classes that have rules of their own, and those that a discriminator looks for. */
+  /** The classes that have rules of their own. */
   classes(): Class[] {
     const maps = this.registries.flatMap((registry) => KINDS.map((kind) => registry[`_${kind}Metadatas`]));
-    const types = this.registries.flatMap((registry) => [...registry._typeMetadatas.values()]);
-    const subTypes = types
-      .flatMap((fields) => [...fields.values()].flat())
-      .flatMap(({ options }) => options?.discriminator?.subTypes ?? []);
-    return [...new Set([...maps.flatMap((map) => [...map.keys()]), ...subTypes.flatMap(({ value }) => value ?? [])])];
+    return [...new Set(maps.flatMap((map) => [...map.keys()]))];
+  }
+
+  /** The other classes that a discriminator of `@Type` names. It finds a value's entry by that value's `constructor`. */
+  subtypes(): Class[] {
+    const ruled = new Set(this.classes());
+    const rules = [...ruled].flatMap((type) => [...this.of(type).values()].flat());
+    const named = rules.flatMap(({ options }) => options?.discriminator?.subTypes ?? []);
+    return [...new Set(named.flatMap(({ value }) => (value && !ruled.has(value) ? value : [])))];
   }
 
   /** The rules of a class, including inherited ones, by names such as `exclude password`. */
