@@ -128,10 +128,16 @@ describeWithRedis('A listener inside a transaction', () => {
             expect(await emit('plain', async () => addInvoice(manager))).toBe('staleRead');
             const elsewhere = async () => [await nextNumber(manager), await pay(source.manager, 'stale')];
             expect(await emit('plain', elsewhere)).toBe('staleRead');
+            const passedOn = async () => {
+              await nextNumber(manager);
+              expect(await emit('plain', async () => pay(source.manager, 'stale'))).toBe('staleRead');
+              await source.transaction(async (own) => pay(own, 'own'));
+            };
+            expect(await emit('plain', passedOn)).toBe('committed');
             await pay(manager, 'emitter');
           });
         });
-        expect(await database.payments()).toEqual(['emitter']);
+        expect(await database.payments()).toEqual(['emitter', 'own']);
       });
 
       test("with a handle doesn't guard the reads of its emitter", async () => {

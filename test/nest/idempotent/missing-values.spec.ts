@@ -129,6 +129,7 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     'ann:null',
     'ann-null',
     'ann:pay-undefined',
+    'ann:anon-null',
     'ann:pay_undefined-7',
     'ann:orders/null:7',
     'ann:NaN:7',

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { isPlain } from '../../shared/type-guards.js';
+import { isPlain, isThenable } from '../../shared/type-guards.js';
 
 /** How many descriptions are remembered per class. */
 const MAX_COMBINATIONS = 256;
@@ -7,6 +7,8 @@ const MAX_COMBINATIONS = 256;
 /** Finds the getters of one class that its `toJSON` leaves out, such as the `id` of a Mongoose document. */
 export class LostGetters<Lost extends { readonly members?: readonly string[] }> {
   private readonly names: readonly string[];
+  /** The getters that have returned a promise. Reading them again could send a query for every row. */
+  private readonly lazy = new Set<string>();
   /** What {@link addTo} has returned, so that instances which lose the same share one description. */
   private readonly known = new Map<Lost | undefined, Map<string, Lost>>();
 
@@ -17,7 +19,7 @@ export class LostGetters<Lost extends { readonly members?: readonly string[] }> 
 
   /** Adds the getters that an instance has lost in its JSON to what else it has lost. */
   addTo(lost: Lost | undefined, instance: object, json: object): Lost | undefined {
-    const names = this.names.filter((name) => !(name in json) && mayHaveValue(instance, name));
+    const names = this.names.filter((name) => !(name in json) && this.mayHaveValue(instance, name));
     if (names.length === 0) return lost;
     const byNames = this.known.get(lost) ?? new Map<string, Lost>();
     const id = names.join();
@@ -28,22 +30,23 @@ export class LostGetters<Lost extends { readonly members?: readonly string[] }> 
     this.known.set(lost, byNames.set(id, described));
     return described;
   }
-}
 
-/**
- * A document of Mongoose or Sequelize has a getter for each field, and a repeat rightly lacks one that is unset. No other
- * getter is read, because it could load a relation or change the result.
- */
-function mayHaveValue(instance: { get?: unknown; set?: unknown }, name: string): boolean {
-  // An ORM shadows a getter with a property of the instance, which may load a relation.
-  if (Object.hasOwn(instance, name)) return false;
-  if (typeof instance.get !== 'function' || typeof instance.set !== 'function') return true;
-  try {
-    const value: unknown = Reflect.get(instance, name);
-    if (types.isPromise(value)) value.catch(() => undefined);
-    return value !== undefined && !isEmpty(value);
-  } catch {
-    return true;
+  /**
+   * A document of Mongoose or Sequelize has a getter for each field, and a repeat rightly lacks one that is unset. No other
+   * getter is read, because it could load a relation or change the result.
+   */
+  private mayHaveValue(instance: { get?: unknown; set?: unknown }, name: string): boolean {
+    // An ORM shadows a getter with a property of the instance, which may load a relation.
+    if (Object.hasOwn(instance, name)) return false;
+    if (typeof instance.get !== 'function' || typeof instance.set !== 'function' || this.lazy.has(name)) return true;
+    try {
+      const value: unknown = Reflect.get(instance, name);
+      if (isThenable(value)) this.lazy.add(name);
+      if (types.isPromise(value)) value.catch(() => undefined);
+      return value !== undefined && !isEmpty(value);
+    } catch {
+      return true;
+    }
   }
 }
 

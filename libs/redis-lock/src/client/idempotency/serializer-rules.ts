@@ -52,7 +52,8 @@ export class SerializerRules {
   /** The other classes that a discriminator of `@Type` names. It finds a value's entry by that value's `constructor`. */
   subtypes(): Class[] {
     const ruled = new Set(this.classes());
-    const rules = [...ruled].flatMap((type) => [...this.of(type).values()].flat());
+    const fields = this.registries.flatMap((registry) => [...registry._typeMetadatas.values()]);
+    const rules = fields.flatMap((each) => [...each.values()]).flat();
     const named = rules.flatMap(({ options }) => options?.discriminator?.subTypes ?? []);
     return [...new Set(named.flatMap(({ value }) => (value && !ruled.has(value) ? value : [])))];
   }

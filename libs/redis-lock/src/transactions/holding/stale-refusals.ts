@@ -7,7 +7,7 @@ import { Enlistment, rowGuardsOf } from './enlistment.js';
 import type { Transaction } from './transaction.js';
 import { LOCK_FIRST } from './warnings.js';
 
-/** Who sends statements in a transaction: its own work, or the listeners of one of its events, and of those that they emit. */
+/** Who sends statements in a transaction: its own work, or the listeners of one event. */
 interface Sender {
   hasWritten?: boolean;
   /** Set once a stale read of this sender has passed. */
@@ -24,7 +24,7 @@ const staleCalls = new WeakMap<LockScope, Map<number, Error>>();
 
 /** Whether a lock guards what the caller reads in a transaction. A listener's handle doesn't guard its emitter. */
 export function guardsCaller(guard: LockScope, transaction: Transaction): boolean {
-  return senderKey(transaction) !== OWN_WORK || (Enlistment.find(guard)?.eventStep ?? 0) < transaction.beganAt;
+  return isListenerIn(transaction) || (Enlistment.find(guard)?.eventStep ?? 0) < transaction.beganAt;
 }
 
 /**
@@ -33,7 +33,7 @@ export function guardsCaller(guard: LockScope, transaction: Transaction): boolea
  * @throws LockTransactionError if the call is awaited.
  */
 export function onStaleRead(guard: LockScope, transaction: Transaction, beganIn: string | undefined): void {
-  const isListener = senderKey(transaction) !== OWN_WORK;
+  const isListener = isListenerIn(transaction);
   const throws = !isListener && !seemsUnawaited(guard, transaction);
   const refusal = staleReadError(guard, throws, isListener, beganIn);
   // A listener without a lock of its own inherits its emitter's, whose own writes must still pass.
@@ -48,7 +48,12 @@ export function onStaleRead(guard: LockScope, transaction: Transaction, beganIn:
  * @throws LockTransactionError if it may rest on a stale read, or belongs to a transaction that can't commit.
  */
 export function onWrite(transaction: Transaction | undefined): void {
-  const ofCall = rowGuardsOf().map(refusalOf).find(Boolean);
+  const steps = currentEvent()?.steps ?? [];
+  // A listener's own transaction takes a snapshot of its own.
+  const readers = transaction ? [OWN_WORK] : [OWN_WORK, ...steps];
+  const ofCall = rowGuardsOf()
+    .map((call) => refusalOf(call, readers))
+    .find(Boolean);
   if (!transaction) {
     if (ofCall) throw ofCall;
     return;
@@ -57,31 +62,29 @@ export function onWrite(transaction: Transaction | undefined): void {
   transaction.refusal ??= senders.get(transaction)?.get(OWN_WORK)?.refusal;
   if (transaction.refusal) throw transaction.refusal;
   const sender = senderIn(transaction);
-  const refusal = ofCall ?? sender.refusal;
-  // Half of a sender's writes must not commit.
-  if (refusal && sender.hasWritten) transaction.refusal = refusal;
+  // A listener may have passed its result on in an event.
+  const chain = [sender, ...steps.flatMap((step) => senders.get(transaction)?.get(step) ?? [])];
+  const refusal = ofCall ?? chain.find((each) => each.refusal)?.refusal;
+  // Half of their writes must not commit.
+  if (refusal && chain.some(({ hasWritten }) => hasWritten)) transaction.refusal = refusal;
   if (refusal) throw refusal;
   sender.hasWritten = true;
 }
 
-/** A parallel call goes on after its transaction has been refused and rolled back. Its write would commit by itself. */
-function refusalOf(call: LockScope): Error | undefined {
+function refusalOf(call: LockScope, readers: readonly number[]): Error | undefined {
+  const stale = readers.map((reader) => staleCalls.get(call)?.get(reader)).find(Boolean);
+  // A parallel call goes on after its transaction has been refused and rolled back. Its write would commit by itself.
   const used = Enlistment.find(call)?.footprint.transactions;
-  const stale = staleCalls.get(call);
-  return (
-    stale?.get(OWN_WORK) ??
-    stale?.get(eventStep()) ??
-    used?.find(({ refusal, beganAt }) => refusal && beganAt < call.enteredAt)?.refusal
-  );
+  return stale ?? used?.find(({ refusal, beganAt }) => refusal && beganAt < call.enteredAt)?.refusal;
 }
 
-function senderKey({ beganAt }: Transaction): number {
-  return currentEvent()?.steps.find((step) => step > beganAt) ?? OWN_WORK;
+function isListenerIn({ beganAt }: Transaction): boolean {
+  return eventStep() > beganAt;
 }
 
 function senderIn(transaction: Transaction): Sender {
   const all = senders.get(transaction) ?? new Map<number, Sender>();
-  const key = senderKey(transaction);
+  const key = isListenerIn(transaction) ? eventStep() : OWN_WORK;
   const sender = all.get(key) ?? {};
   senders.set(transaction, all.set(key, sender));
   return sender;
