@@ -47,6 +47,14 @@ export interface LockHealth {
   readonly watchdog: 'main' | 'thread';
 }
 
+/** The problem of a master that has enough replicas, but refuses WAIT. Its locks work without them. */
+export const WAIT_REFUSED: LockProblem = {
+  reason: 'replicas_missing',
+  message:
+    'Redis refuses WAIT, so locks wait for no replica, and a failover can lose them. Grant +wait to this user on every ' +
+    'server, or set "replicas: false" to accept that.',
+};
+
 const FATAL: readonly LockProblemReason[] = ['unreachable', 'refusing', 'shutdown'];
 
 /** The status that follows from the problems. */

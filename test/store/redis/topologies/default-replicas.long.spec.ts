@@ -341,6 +341,8 @@ describeWithRedisServer('A lock without the option "replicas"', () => {
         problems: [{ reason: 'replicas_missing', message: expect.stringContaining('+wait') }],
       };
       expect([await client.health(), await idle.health()]).toMatchObject([degraded, degraded]);
+      // Otherwise, a burst of events would count as an outage, and failing calls wouldn't be logged.
+      expect(coreOf(client).engine.failures.isFaultKnown()).toBe(false);
       expect(await fixture.client({ connection, replicas: false }).health()).toMatchObject({ status: 'up' });
     });
 

@@ -1,11 +1,10 @@
-import type { LockProblem } from '../../../shared/health.js';
+import { WAIT_REFUSED, type LockProblem } from '../../../shared/health.js';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import type { ReplicaDemand } from '../../lock-store.js';
 import { toSentence, withoutReply } from '../errors/health-problems.js';
 import { isRefusal } from '../errors/redis-errors.js';
 import type { RefusalWatch, Probe, Refusal } from '../server/refusal-watch.js';
 import { NO_INFO, NO_WAIT, type RedisConnection } from '../connection/redis-connection.js';
-import { WAIT_REFUSED } from './default-replicas.js';
 import { quorumSize } from './replica-pool.js';
 
 /** How many replicas must have a lock. */
@@ -92,7 +91,7 @@ export class ConnectedReplicas {
       if (refusal) return [{ reason: 'replicas_missing', message: toSentence(withoutReply(refusal.what)) }];
     }
     const isOff = servers.some(({ defaultReplicas }) => defaultReplicas?.refusesWait);
-    return isOff ? [{ reason: 'replicas_missing', message: WAIT_REFUSED }] : [];
+    return isOff ? [WAIT_REFUSED] : [];
   }
 
   private needed(server: RedisConnection): number {

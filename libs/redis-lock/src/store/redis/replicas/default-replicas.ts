@@ -1,4 +1,5 @@
 import { runInBackground } from '../../../shared/async-context.js';
+import { WAIT_REFUSED } from '../../../shared/health.js';
 import { time } from '../../../shared/time.js';
 import type { Notices } from '../../../shared/warnings.js';
 import type { Redis } from 'ioredis';
@@ -11,11 +12,6 @@ export const ENOUGH_REPLICAS = 2;
 
 /** The shortest time between two counts of a master that has too few replicas or refuses WAIT, in ms. */
 const RECOUNT_MS = 5_000;
-
-/** What a refused WAIT means on a master with enough replicas. */
-export const WAIT_REFUSED =
-  'Redis refuses WAIT, so locks wait for no replica, and a failover can lose them. Grant +wait to this user on every ' +
-  'server, or set "replicas: false" to accept that.';
 
 /** What all connections of a store share, if its locks wait for a replica by default. */
 export interface ReplicaDefault {
@@ -69,7 +65,7 @@ export class DefaultReplicas {
   /** The server refuses WAIT, so its locks do without until it accepts one. */
   onNoWait(): void {
     if (!this.demand) return;
-    this.warnings.warn('COMMAND_REFUSED', WAIT_REFUSED);
+    this.warnings.warn('COMMAND_REFUSED', WAIT_REFUSED.message);
     this.refusesWait = true;
     this.demand = undefined;
     this.recountAt = time.now() + RECOUNT_MS;
