@@ -4,6 +4,8 @@ import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
 import { acquireScript } from '../../libs/redis-lock/src/store/redis/scripts/acquire.js';
 import { batchScript } from '../../libs/redis-lock/src/store/redis/scripts/batch.js';
+import { claimScript } from '../../libs/redis-lock/src/store/redis/scripts/claim.js';
+import { finishScript } from '../../libs/redis-lock/src/store/redis/scripts/finish.js';
 import { inspectScript } from '../../libs/redis-lock/src/store/redis/scripts/inspect.js';
 import { storeResultScript } from '../../libs/redis-lock/src/store/redis/scripts/store-result.js';
 import { readResultScript } from '../../libs/redis-lock/src/store/redis/scripts/read-result.js';
@@ -21,7 +23,8 @@ import { undoScript } from '../../libs/redis-lock/src/store/redlock/scripts/undo
 import { needsPrivateServer, redisOptions } from './redis.js';
 import { waitFor } from './wait-for.js';
 
-export type ScriptName = 'acquire' | 'inspect' | 'keepAnswer' | 'readAnswer' | 'release' | 'renew' | 'token' | 'undo';
+export type ScriptName =
+  'acquire' | 'claim' | 'finish' | 'inspect' | 'keepAnswer' | 'readAnswer' | 'release' | 'renew' | 'token' | 'undo';
 
 /** A command that a client sent to Redis. */
 export interface Command {
@@ -41,6 +44,8 @@ export interface ScriptCall extends Command {
 
 const names = new Map<string, ScriptName>([
   [acquireScript.sha, 'acquire'],
+  [claimScript.sha, 'claim'],
+  [finishScript.sha, 'finish'],
   [inspectScript.sha, 'inspect'],
   [releaseScript.sha, 'release'],
   [renewScript.sha, 'renew'],

@@ -4,6 +4,8 @@ import { describeAllScript, describeScript } from '../../../store/redis/scripts/
 import { fenceScript } from '../../../store/redis/scripts/fence.js';
 import { forceScript } from '../../../store/redis/scripts/force.js';
 import { inspectScript } from '../../../store/redis/scripts/inspect.js';
+import { claimScript } from '../../../store/redis/scripts/claim.js';
+import { finishScript } from '../../../store/redis/scripts/finish.js';
 import { handOffScript, joinScript } from '../../../store/redis/scripts/join.js';
 import { lookScript } from '../../../store/redis/scripts/key-contents.js';
 import { pingScript } from '../../../store/redis/scripts/ping.js';
@@ -56,6 +58,9 @@ export async function tryScripts(attempt: TryScript, member: string): Promise<vo
   await attempt('inspect', inspectScript);
   await attempt('store-result', storeResultScript, `${first}/${token}`, '1', LEASE_MS);
   await attempt('read-result', readResultScript);
+  // These two find the result and another owner, so they change nothing.
+  await attempt('claim', claimScript, first, LEASE_MS, AT_ANY_TIME);
+  await attempt('finish', finishScript, `${second}/${token}`, '1', LEASE_MS);
   await attempt('fence', fenceScript, token, LEASE_MS);
   await attempt('look', lookScript);
   await attempt('acquire', acquireScript, second, LEASE_MS, AT_ANY_TIME, '0', '');

@@ -1,3 +1,4 @@
+import { hash as hashOf } from 'node:crypto';
 import { types } from 'node:util';
 import { sortedJson } from './sorted-json.js';
 import { TextHash } from './text-hash.js';
@@ -29,6 +30,9 @@ export function elementsOf(iterable: Iterable<unknown>): unknown {
  * @returns undefined if the value contains itself.
  */
 export function jsonDigest(root: unknown, onOpaque: (value: object) => void): string | undefined {
+  // For an ordinary body, this gives the same text much faster.
+  const json = sortedJson(root);
+  if (json !== undefined) return hashOf('sha256', json, 'base64url');
   const hash = new TextHash();
   const levels: Level[] = [];
   const ancestors = new Set<unknown>();
@@ -45,10 +49,7 @@ export function jsonDigest(root: unknown, onOpaque: (value: object) => void): st
       levels.push(levelOf(value));
     }
   };
-  // For an ordinary body, this gives the same text much faster.
-  const json = sortedJson(root);
-  if (json === undefined) enter(root);
-  else hash.add(json);
+  enter(root);
   for (let level = levels.at(-1); level; level = levels.at(-1)) {
     const { value, names, values } = level;
     const index = level.next++;

@@ -6,6 +6,21 @@ const MAX_DEPTH = 32;
 /** Counts values and characters. The copy and the JSON of a bulk import could exhaust the heap. */
 const MAX_SIZE = 200_000;
 
+/** Up to this many names, sorting by insertion is several times faster than `sort`. */
+const FEW_NAMES = 24;
+
+function sortedNames(value: object): string[] {
+  const names = Object.keys(value);
+  if (names.length > FEW_NAMES) return names.sort();
+  for (let next = 1; next < names.length; next++) {
+    const name = names[next] as string;
+    let at = next;
+    for (; at > 0 && (names[at - 1] as string) > name; at--) names[at] = names[at - 1] as string;
+    names[at] = name;
+  }
+  return names;
+}
+
 /**
  * The JSON of a parsed body, with the fields of its objects sorted. Returns undefined if the value is very deep or large,
  * or isn't plain data.
@@ -29,7 +44,7 @@ export function sortedJson(root: unknown): string | undefined {
     }
     if (!isPlain(value)) return undefined;
     const fields: Record<string, unknown> = {};
-    for (const name of Object.keys(value).sort()) {
+    for (const name of sortedNames(value)) {
       // Assigning to an inherited name, such as `__proto__`, may not create a field.
       const field = fits(name.length + 1) && !(name in fields) ? sorted(value[name], depth + 1) : undefined;
       if (field === undefined) return undefined;

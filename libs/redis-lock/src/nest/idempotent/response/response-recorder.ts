@@ -116,7 +116,12 @@ export class ResponseRecorder {
     }
     if (this.size > this.maxBytes) this.finish('tooLarge');
     else if ((missing > 0 && hasBody(response)) || this.source?.errored) this.finish('unfinished');
-    else this.finish({ status, headers, bytes: Buffer.concat(this.chunks) });
+    else
+      this.finish({
+        status,
+        headers,
+        bytes: this.chunks.length === 1 ? (this.chunks[0] as Buffer) : Buffer.concat(this.chunks),
+      });
   }
 
   /** Ends the wait for the response. */

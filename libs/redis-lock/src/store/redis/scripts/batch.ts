@@ -1,7 +1,9 @@
 import { BEFORE_TOKEN } from '../../layout.js';
 import { RESERVED_TOKENS } from '../../lock-store.js';
 import { acquireScript } from './acquire.js';
+import { claimScript } from './claim.js';
 import { defineBatch } from './define-batch.js';
+import { finishScript } from './finish.js';
 import { OWN } from './fragments/holds.js';
 import { RENEW } from './fragments/renewal.js';
 import { COUNT } from './fragments/tokens.js';
@@ -56,19 +58,22 @@ local function releaseUnwanted(first, last, offset)
   redis.call('DEL', unpack(locks))
   for i = first, last do answers[i] = 'released' end
 end
-shortcuts['acquire'], shortcuts['release'] = acquireFree, releaseUnwanted
+local function claimNew(first, last, offset)
+  if redis.call('EXISTS', unpack(keys, answerOffset + first, answerOffset + last)) == 0 then acquireFree(first, last, offset) end
+end
+shortcuts['acquire'], shortcuts['release'], shortcuts['claim'] = acquireFree, releaseUnwanted, claimNew
 `;
 
 /**
- * Runs calls of acquire, release and renew in order, with one reading of the clock. Different locks may get the same
- * token. Not for a sharded server, where the locks are in different slots.
+ * Runs calls of acquire, release, renew, claim and finish in order, with one reading of the clock. Different locks may
+ * get the same token. Not for a sharded server, where the locks are in different slots.
  *
- * KEYS  the lock and the queue of each call, then the fence
+ * KEYS  the lock and the queue of each call, then the fence, then the result's key of each claim and finish
  * ARGV  for each group of calls that differ only in their lock and first argument: the script's name, the number of
  *       calls, the number of arguments of one call, the arguments from the second on, and each call's first argument
  * Reply: for each call, the reply of its script, or 'error' and the message
  */
 export const batchScript = defineBatch(
-  [acquireScript, releaseScript, renewScript],
+  [acquireScript, releaseScript, renewScript, claimScript, finishScript],
   lua`${SHARED_RANGES}${SHORTCUTS}${RENEW}`,
 );

@@ -9,13 +9,17 @@ export interface BatchScript<Args extends readonly unknown[]> extends Script<Arg
   readonly scripts: readonly AnyScript[];
 }
 
+/** The KEYS that a call sees in a batch. */
+const CALL_KEYS = ['lock', 'queue', 'fence', 'answer'];
+
 /**
  * Builds a batch from the source of its scripts, so that a call does the same in a batch as alone. Each sees its own
  * KEYS and ARGV, and fails without the others. Calls come in groups that differ only in their lock and first argument.
- * @param scripts their KEYS must be `lock`, `queue` and `fence`, or the first of these.
+ * @param scripts their KEYS must begin with `lock`, and may go on with `queue`, `fence` and `answer`, in that order.
  * @param shared fragments that run once for the whole batch, and are left out of the scripts. They may set
  * `shortcuts[name]` to a function `(first, last, offset)` that handles a group's calls more cheaply, from the first on,
- * and leaves the rest to the script. The first argument of call i is `args[offset + i]`, and the others are in ARGV.
+ * and leaves the rest to the script. The first argument of call i is `args[offset + i]`, and the others are in ARGV. Its
+ * `answer` is `keys[answerOffset + i]`.
  */
 export function defineBatch(
   scripts: readonly AnyScript[],
@@ -23,15 +27,16 @@ export function defineBatch(
 ): BatchScript<readonly [script: string, callCount: number, argCount: number, ...args: unknown[]]> {
   const functions = scripts.map(
     ({ name, keys, source }) => `local function script()
-${compose(keys, source, shared)}
+${compose(CALL_KEYS, source, shared)}
 end
-scripts['${name}'] = script`,
+scripts['${name}'], hasAnswer['${name}'] = script, ${keys.includes('answer')}`,
   );
   const source = lua`
 local keys, args = KEYS, ARGV
-local calls = math.floor(#keys / 2)
-local KEYS, ARGV = {'', '', keys[2 * calls + 1]}, {}
-local scripts, shortcuts, answers = {}, {}, {}
+local calls, at = 0, 1
+while args[at] do calls, at = calls + args[at + 1], at + 2 + args[at + 1] + args[at + 2] end
+local KEYS, ARGV, answerOffset = {'', '', keys[2 * calls + 1]}, {}, 2 * calls + 1
+local scripts, shortcuts, answers, hasAnswer = {}, {}, {}, {}
 ${shared}
 ${functions.join('\n')}
 local first, at = 1, 1
@@ -41,11 +46,12 @@ while first <= calls do
   ARGV = {unpack(args, at + 2, firstArgs - 1)}
   if shortcuts[name] then pcall(shortcuts[name], first, last, offset) end
   for i = #answers + 1, last do
-    KEYS[lock], KEYS[queue], ARGV[1] = keys[2 * i - 1], keys[2 * i], args[offset + i]
+    KEYS[lock], KEYS[queue], KEYS[4], ARGV[1] = keys[2 * i - 1], keys[2 * i], keys[answerOffset + i], args[offset + i]
     local ok, answer = pcall(scripts[name])
     if not ok then answer = {'error', type(answer) == 'table' and answer.err or answer} end
     answers[i] = answer
   end
+  if not hasAnswer[name] then answerOffset = answerOffset - (last - first + 1) end
   first, at = last + 1, offset + last + 1
 end
 return answers
