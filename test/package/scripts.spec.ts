@@ -52,9 +52,11 @@ describe('The published scripts', () => {
     const text = readFileSync(join(folder, script.file), 'utf8');
     const highest = (of: string): number =>
       Math.max(0, ...[...text.matchAll(new RegExp(`\\b${of}\\[(\\d+)\\]`, 'g'))].map(([, number]) => Number(number)));
-    expect(highest('KEYS')).toBeLessThanOrEqual(script.keys.length);
-    // A batch gives each call its own ARGV. Other scripts on several locks compute their indexes.
-    const called = ['acquire', 'release', 'renew'].map((each) => scripts[name.replace(/batch$/, each)] ?? script);
+    // A batch gives each call its own KEYS and ARGV. Other scripts on several locks compute their indexes.
+    const called = ['acquire', 'release', 'renew', 'claim', 'finish'].map(
+      (each) => scripts[name.replace(/batch$/, each)] ?? script,
+    );
+    expect(highest('KEYS')).toBeLessThanOrEqual(Math.max(...called.map(({ keys }) => keys.length)));
     const counts = called.map(({ repeats, args, optional }) => (repeats ? 0 : args.length + (optional?.length ?? 0)));
     expect(highest('ARGV')).toBe(Math.max(...counts));
   });

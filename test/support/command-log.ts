@@ -68,7 +68,7 @@ const MONITORED = /^\+(?<time>[\d.]+) \[(?<db>\d+) (?<source>\S+)\] (?<command>"
 export class CommandLog {
   /** @param all returns every command so far */
   constructor(
-    private readonly all: () => Promise<readonly Command[]>,
+    readonly all: () => Promise<readonly Command[]>,
     readonly stop: () => void,
   ) {}
 
@@ -169,14 +169,16 @@ function callsIn(batch: typeof batchScript, sent: Command): Command[] {
   const [name = '', sha, count, ...args] = sent.command;
   if (sha !== batch.sha) return [sent];
   const keys = args.splice(0, Number(count));
-  const fence = keys.pop() ?? '';
+  const [fence = '', ...answers] = keys.splice(keys.findLastIndex((key) => !key.endsWith(':answer')));
   const calls: Command[] = [];
   while (args.length > 0) {
     const [called, callCount, argCount] = args.splice(0, 3);
     const script = batch.scripts.find((each) => each.name === called) as typeof renewScript;
     const shared = args.splice(0, Number(argCount) - 1);
     for (const first of args.splice(0, Number(callCount))) {
-      const own = [...keys.splice(0, 2), fence].slice(0, script.keys.length);
+      const [lock = '', queue = ''] = keys.splice(0, 2);
+      const named: Record<string, string> = { lock, queue, fence };
+      const own = script.keys.map((key) => named[key] ?? answers.shift() ?? '');
       calls.push({ ...sent, command: [name, script.sha, String(own.length), ...own, first, ...shared] });
     }
   }

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { Redis } from 'ioredis';
+import type { LockHandle } from 'nestjs-redis-lock/core';
 import { partOf, physicalKey } from '../../../libs/redis-lock/src/store/redis/physical-key.js';
 import { slotOf } from '../../../libs/redis-lock/src/store/redis/cluster/hash-slots.js';
 import { describeWithRedisServer } from '../../support/redis.js';
@@ -30,6 +31,42 @@ describeWithRedisServer('Idempotent calls in a Cluster', () => {
     expect(await other.idempotent(key, work)).toBe(`result of ${key}`);
     expect(runs).toBe(1);
     expect(await one.isLocked(key)).toBe(false);
+  });
+
+  /** Begins to move the slot of a key, and returns a function that finishes the move. */
+  async function beginMove(key: string): Promise<() => Promise<void>> {
+    const { cluster } = fixture;
+    const slot = fixture.slotOf(key);
+    const [from, ...masters] = await Promise.all([slot, 0, 16_000].map(async (each) => cluster.masterOf(each)));
+    const to = masters.find((master) => master !== from);
+    if (!to) throw new Error('There is no other master');
+    await cluster.beginMove(slot, to);
+    return async () => cluster.finishMove(slot, to);
+  }
+
+  test('get their stored result while its slot moves', async () => {
+    const client = fixture.client();
+    await client.idempotent('paid before', () => 'paid');
+    const finishMove = await beginMove('paid before');
+    try {
+      expect(await client.idempotent('paid before', () => 'again', { wait: 0 })).toBe('paid');
+    } finally {
+      await finishMove();
+    }
+  });
+
+  test('store the result of work that ends during a move, even if that outlasts the lease', async () => {
+    const client = fixture.client();
+    let moved: Promise<void> | undefined;
+    const work = async (lock: LockHandle): Promise<string> => {
+      const finishMove = await beginMove('paid during');
+      const leaseEndsAt = performance.now() + lock.remaining;
+      moved = waitFor(() => performance.now() > leaseEndsAt).then(finishMove);
+      return 'paid';
+    };
+    expect(await client.idempotent('paid during', work, { ttl: '3s' })).toBe('paid');
+    await moved;
+    expect(await client.idempotent('paid during', () => 'again')).toBe('paid');
   });
 
   test('need no more than the documented rights', async () => {

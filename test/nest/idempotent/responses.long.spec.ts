@@ -284,9 +284,9 @@ describeWithRedis('The replay of @IdempotentHandler', () => {
       expect([(await send(server)).json, route.runs]).toMatchObject([{ error: 'LOCK_ANSWER_NOT_KEPT' }, 1]);
     });
 
-    test('is not stored if the lock vanished unnoticed, and the client gets a 500', async () => {
+    test('is not stored if the lock vanished unnoticed, but the client gets its response', async () => {
       const server = await start(oneRoute(async () => fixture.redis.del(fixture.redisKey('route:k'))));
-      expect([(await send(server)).status, await stored()]).toEqual([500, null]);
+      expect([(await send(server)).status, await stored()]).toEqual([201, null]);
     });
   });
 

@@ -1,7 +1,9 @@
 // Redis lets no key expire while a script runs, but Kvrocks does. This imitates that before each command in turn.
 import { describe, expect, test } from '@jest/globals';
 import { acquireScript } from '../../../libs/redis-lock/src/store/redis/scripts/acquire.js';
+import { claimScript } from '../../../libs/redis-lock/src/store/redis/scripts/claim.js';
 import { describeScript } from '../../../libs/redis-lock/src/store/redis/scripts/describe.js';
+import { finishScript } from '../../../libs/redis-lock/src/store/redis/scripts/finish.js';
 import { forceScript } from '../../../libs/redis-lock/src/store/redis/scripts/force.js';
 import { inspectScript } from '../../../libs/redis-lock/src/store/redis/scripts/inspect.js';
 import { handOffScript, joinScript } from '../../../libs/redis-lock/src/store/redis/scripts/join.js';
@@ -38,6 +40,8 @@ const LOCKS: Record<string, (ends: number) => object> = {
 const CALLS: Record<string, Call> = {
   acquire: [acquireScript, 'b#1', LONGER, NO_DEADLINE],
   'acquire or queue': [acquireScript, 'b#1', LONGER, NO_DEADLINE, '0', '!'],
+  claim: [claimScript, 'b#1', LONGER, NO_DEADLINE, '0', '!'],
+  finish: [finishScript, OWNER, 'result', MINUTE],
   renew: [renewScript, OWNER, LONGER],
   release: [releaseScript, 'a#1', TOKEN, 0],
   'release to a successor': [releaseScript, 'a#1', TOKEN, 0, 'b#1', LONGER, '0', '!'],
@@ -94,7 +98,7 @@ describeWithRedis('A script whose lock expires between two of its commands', () 
     const { redis } = fixture;
     const faults: string[] = [];
     for (let nth = 1; ; nth++) {
-      await redis.del(['lock', 'queue', 'members'].map(key));
+      await redis.del(['lock', 'queue', 'members', 'answer'].map(key));
       await write(Date.now() + MINUTE);
       await redis.pexpire(key('lock'), MINUTE);
       const ran = await redis.eval(

@@ -11,17 +11,19 @@ describeWithRedisServer('The Redlock store', () => {
     [5, false],
   ])('with %d servers, fencing: %p', (count, fencing) => {
     const servers = RedlockServers.use(count);
-    const open = async (): Promise<StoreUnderTest> =>
-      opened(
-        new RedlockLockStore({
-          nodes: servers.urls,
-          prefix: uniquePrefix(),
-          nodeTimeoutMs: 5_000,
-          commandTimeoutMs: 10_000,
-          fencing,
-          warnings: { warn: () => {} },
-        }),
-      );
+    const open = async (): Promise<StoreUnderTest> => {
+      const store = new RedlockLockStore({
+        nodes: servers.urls,
+        prefix: uniquePrefix(),
+        nodeTimeoutMs: 5_000,
+        commandTimeoutMs: 10_000,
+        fencing,
+        warnings: { warn: () => {} },
+      });
+      // A lock that reaches a server only during a listing can be missing from it.
+      await store.ping(10_000);
+      return opened(store);
+    };
     testStoreContract(storeContract(open, { lacks: REDLOCK_WITHOUT }));
   });
 });

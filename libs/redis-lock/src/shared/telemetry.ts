@@ -79,7 +79,7 @@ export interface AcquireTelemetry {
   acquired?(how: Acquired): HoldTelemetry | undefined;
   /** The caller doesn't get the lock. */
   refused?(how: Refused): void;
-  /** This was a step of a larger request, such as one for several keys, which continues in another way. */
+  /** The caller no longer needs the lock: an idempotent call has found its result, or this was a step for several keys. */
   dropped?(): void;
 }
 

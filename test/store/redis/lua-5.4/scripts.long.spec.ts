@@ -41,7 +41,12 @@ describeWithLua('In Lua 5.4, which Dragonfly runs', () => {
       for (const { skip, run } of checks) if (!skip) await run();
     };
     await Promise.all(Array.from({ length: 8 }, work));
-    // The contract doesn't get to these.
+    // The contract doesn't get to these. Calls that start together are batched.
+    const client = fixture.client();
+    const keys = ['alone', 'alone', ...Array.from({ length: 8 }, (_, index) => `batched:${index % 6}`)];
+    for (const key of keys.slice(0, 2)) await client.idempotent(key, () => key);
+    for (let round = 0; round < 2; round++)
+      expect(await Promise.all(keys.map(async (key) => client.idempotent(key, () => key)))).toEqual(keys);
     for (const args of [
       [2, '', 60_000, 'a'],
       [1, '', '', 'b'],

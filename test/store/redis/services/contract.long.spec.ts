@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { createLockClient } from 'nestjs-redis-lock/core';
 import { storeContract, type StoreUnderTest } from 'nestjs-redis-lock/testing';
 import type { FeatureResult } from '../../../../libs/redis-lock/src/cli/conformance/check-feature.js';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
@@ -6,6 +7,7 @@ import { startRedis, type RedisServer } from '../../../../testkit/servers/index.
 import { PROFILES, Service, type Profile } from '../../../../testkit/network/service-profiles.mjs';
 import { cliJson, runDoctor } from '../../../cli/support/cli.js';
 import { describeWithRedisServer, uniquePrefix } from '../../../support/redis.js';
+import { waitFor } from '../../../support/wait-for.js';
 import { opened, testStoreContract } from '../../contract/run-contract.js';
 
 describeWithRedisServer('The Redis store under the rules of', () => {
@@ -28,6 +30,25 @@ describeWithRedisServer('The Redis store under the rules of', () => {
       return opened(new RedisLockStore({ ...options, connection: service.connection }));
     };
     testStoreContract(storeContract(open, { lacks: ['listening'] }));
+
+    test('idempotent calls run once, also in a burst and behind a holder, and free their locks', async () => {
+      const options = { connection: service.connection, prefix: uniquePrefix(), commandTimeout: 10_000, wait: 30_000 };
+      const clients = [createLockClient(options), createLockClient(options)];
+      const keys = Array.from({ length: 20 }, (_, index) => `pay:${index}`);
+      const runs: string[] = [];
+      try {
+        for (let round = 0; round < 2; round++) {
+          const calls = clients.flatMap((client) =>
+            keys.map(async (key) => client.idempotent(key, () => (runs.push(key), key))),
+          );
+          expect(await Promise.all(calls)).toEqual([...keys, ...keys]);
+        }
+        expect(runs.toSorted()).toEqual(keys.toSorted());
+        for (const key of keys) await waitFor(async () => !(await clients[0]?.isLocked(key)));
+      } finally {
+        await Promise.all(clients.map(async (client) => client.close()));
+      }
+    });
 
     const flags = (): string[] => {
       const { url, port } = service.network;

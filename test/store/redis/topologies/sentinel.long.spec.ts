@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { storeContract } from 'nestjs-redis-lock/testing';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { Network } from '../../../../testkit/network/network.mjs';
+import { ask } from '../../../../testkit/topologies/ask.mjs';
 import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
 import { deferred, waitFor } from '../../../support/wait-for.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
@@ -31,6 +32,16 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
     { lacks: [] },
   );
   testStoreContract(eachCommand(contract));
+
+  test('runs an idempotent call once, whose lock waits for a replica, and stores its result there', async () => {
+    const clients = [fixture.client({ wait: '30s' }), fixture.client({ wait: '30s' })];
+    let runs = 0;
+    const pay = async (): Promise<number[]> =>
+      Promise.all(clients.map(async (each) => each.idempotent('pay', () => ++runs)));
+    expect([await pay(), await pay()].flat()).toEqual([1, 1, 1, 1]);
+    for (const node of group.nodes) await waitFor(async () => ask(node, 'GET', `${fixture.prefix}:{pay}:answer`));
+    await waitFor(async () => !(await clients[0]?.isLocked('pay')));
+  });
 
   test("works through the user's client, which stays unchanged", async () => {
     const own = new Redis({ ...group.connection, keyPrefix: 'app:' });

@@ -62,6 +62,7 @@ function publishAcquire(lock: Message): AcquireTelemetry {
       return hold.hasSubscribers ? publishHold(lock, fencingToken) : undefined;
     },
     refused: ({ error, waitedMs }) => settle({ error, waitedMs }),
+    dropped: () => settle({ dropped: true }),
   };
 }
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { LEASE } from '../test-lock.js';
+import { ANY_TIME, LEASE, UNCOUNTED } from '../test-lock.js';
 import type { Feature } from '../feature.js';
 
 export const results: Feature = {
@@ -23,6 +23,27 @@ export const results: Feature = {
       await lock.acquireFree(owner);
       assert.equal(await lock.run('store-result', `${former}/${token}`, '1', LEASE), 0, 'a late result is stored');
       assert.equal(await lock.run('read-result'), null, 'a late result is stored');
+    },
+
+    'a claim takes the lock, unless a result is stored': async (lock) => {
+      const member = lock.member();
+      const token = String(await lock.run('claim', member, LEASE, ANY_TIME));
+      assert.deepEqual(await lock.holder(), [member, token], 'a free lock is refused');
+      await lock.run('store-result', `${member}/${token}`, '"paid"', LEASE);
+      await lock.release(member, token);
+      const repeat = await lock.run('claim', lock.member('b'), LEASE, ANY_TIME);
+      assert.deepEqual(repeat, ['answered', '"paid"'], 'finished work would run again');
+      assert.equal(await lock.call('EXISTS', 'lock'), 0, 'a repeat takes the lock');
+    },
+
+    'finishing stores the result, and releases the lock unless a member waits': async (lock) => {
+      const [first, second] = [lock.member(), lock.member()];
+      assert.equal(await lock.run('finish', `${first}/${await lock.acquireFree(first)}`, '1', LEASE), 2, 'it fails');
+      assert.equal(await lock.run('read-result'), '1', 'the result is not stored');
+      const token = await lock.acquireFree(second);
+      await lock.queue(lock.member('b'), UNCOUNTED);
+      assert.equal(await lock.run('finish', `${second}/${token}`, '2', LEASE), 1, 'a waiter would not get its grant');
+      assert.deepEqual(await lock.holder(), [second, token], 'the lock is released too early');
     },
   },
 };

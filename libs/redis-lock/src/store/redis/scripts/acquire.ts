@@ -57,3 +57,5 @@ return heldReply(member, place, rejoined, field, left)
     return reply[0] === 'held' ? parseHeld(reply) : parseAcquire(reply);
   },
 );
+
+export type AcquireArgs = NonNullable<typeof acquireScript.args>;

@@ -1,4 +1,4 @@
-import type { AcquireReply } from '../../lock-store.js';
+import type { AcquireReply, HeldReply } from '../../lock-store.js';
 import { acquireScript } from './acquire.js';
 import { READ_RESULT } from './read-result.js';
 import type { LateReply } from './replies.js';
@@ -21,9 +21,12 @@ export const claimScript = defineScript<
 if answer then return {'answered', answer} end
 ${acquireScript.source}`,
   (raw, args) => {
-    if (typeof raw !== 'string' && raw[0] === 'answered')
-      return { status: 'held', holder: '', token: 0, heldSince: undefined, remainingMs: 0, queued: 0, answer: raw[1] };
+    if (typeof raw !== 'string' && raw[0] === 'answered') return answeredReply(raw[1]);
     const reply = acquireScript.read(raw, args);
     return reply.status === 'acquired' ? { isUnanswered: true, ...reply } : reply;
   },
 );
+
+export function answeredReply(answer: string): HeldReply {
+  return { status: 'held', holder: '', token: 0, heldSince: undefined, remainingMs: 0, queued: 0, answer };
+}

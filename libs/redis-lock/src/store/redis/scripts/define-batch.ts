@@ -31,6 +31,9 @@ ${compose(CALL_KEYS, source, shared)}
 end
 scripts['${name}'], hasAnswer['${name}'] = script, ${keys.includes('answer')}`,
   );
+  const passAnswer = scripts.some(({ keys }) => keys.includes('answer'))
+    ? '\n    KEYS[4] = keys[answerOffset + i]'
+    : '';
   const source = lua`
 local keys, args = KEYS, ARGV
 local calls, at = 0, 1
@@ -46,7 +49,7 @@ while first <= calls do
   ARGV = {unpack(args, at + 2, firstArgs - 1)}
   if shortcuts[name] then pcall(shortcuts[name], first, last, offset) end
   for i = #answers + 1, last do
-    KEYS[lock], KEYS[queue], KEYS[4], ARGV[1] = keys[2 * i - 1], keys[2 * i], keys[answerOffset + i], args[offset + i]
+    KEYS[lock], KEYS[queue], ARGV[1] = keys[2 * i - 1], keys[2 * i], args[offset + i]${passAnswer}
     local ok, answer = pcall(scripts[name])
     if not ok then answer = {'error', type(answer) == 'table' and answer.err or answer} end
     answers[i] = answer

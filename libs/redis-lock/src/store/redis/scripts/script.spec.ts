@@ -88,6 +88,6 @@ describe('Every script', () => {
   });
 
   test.each(fragments)('%s includes the fragments that it needs', (_, fragment) => {
-    expect(missingIn(compose(['lock', 'queue', 'fence', 'members'], fragment))).toEqual([]);
+    expect(missingIn(compose(['lock', 'queue', 'fence', 'members', 'answer'], fragment))).toEqual([]);
   });
 });

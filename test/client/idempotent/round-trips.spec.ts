@@ -1,0 +1,124 @@
+// The command that stores a result also releases its lock, so its loss or delay leaves two things in doubt.
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { describe, expect, test } from '@jest/globals';
+import type { LockClient } from 'nestjs-redis-lock/core';
+import { connected } from '../../support/connected.js';
+import { rejection } from '../../support/outcomes.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
+
+describe('An idempotent call whose result releases its lock', () => {
+  const fixture = VirtualFixture.use();
+  const alarms = (): string[] => fixture.warnings.filter((line) => /LOCK_LOST|RESULT_NOT_RECORDED/.test(line));
+
+  async function start(): Promise<LockClient> {
+    const client = fixture.client();
+    await connected(client);
+    await client.idempotent('warm-up', () => 0);
+    fixture.latency = 10;
+    return client;
+  }
+
+  /** Lets the next command run, but breaks the connection before its reply, and keeps it down for a while. */
+  function loseReply(client: LockClient, downMs: number): void {
+    const restore = fixture.holdReplies(client);
+    void fixture.sleep(downMs).then(() => {
+      fixture.disconnect(client);
+      restore();
+    });
+  }
+
+  test('succeeds without a warning if the reply is lost, although renewals find no lock', async () => {
+    const client = await start();
+    const work = (): string => (loseReply(client, 700), 'paid');
+    expect(await client.idempotent('pay', work, { ttl: '5s', renew: '100ms' })).toBe('paid');
+    expect(await fixture.client().idempotent('pay', () => 'again')).toBe('paid');
+    expect(alarms()).toEqual([]);
+  });
+
+  test('succeeds if the reply is lost, and the result has expired by the time Redis is back', async () => {
+    const client = await start();
+    expect(await client.idempotent('click', () => (loseReply(client, 2_500), 7), { keep: '2s' })).toBe(7);
+    expect(alarms()).toEqual([]);
+  });
+
+  test('resends a result that is lost on its way', async () => {
+    const client = await start();
+    const work = (): string => {
+      const restore = fixture.cutOff(client);
+      void fixture.sleep(100).then(() => (fixture.disconnect(client), restore()));
+      return 'paid';
+    };
+    expect(await client.idempotent('pay', work)).toBe('paid');
+    expect(await fixture.isFree('pay')).toBe(true);
+    expect(await fixture.client().idempotent('pay', () => 'again')).toBe('paid');
+  });
+
+  test("reports the loss if both its result and its lock are lost, and keeps the next holder's result", async () => {
+    const [client, other] = [await start(), fixture.client()];
+    const takeOver = async (restore: () => void): Promise<void> => {
+      await fixture.redis.del(fixture.redisKey('pay'));
+      await other.idempotent('pay', () => 'other');
+      fixture.disconnect(client);
+      restore();
+    };
+    const call = client.idempotent('pay', () => (void takeOver(fixture.cutOff(client)), 'paid'));
+    expect(await rejection(call)).toMatchObject({ code: 'LOCK_LOST', result: 'paid' });
+    expect(await client.idempotent('pay', () => 'again')).toBe('other');
+  });
+
+  test('hands its lease to no local caller while the command may still release it', async () => {
+    const client = await start();
+    let next: Promise<boolean> | undefined;
+    await client.idempotent('pay', () => {
+      fixture.delayConnections(client, 1_500);
+      next = client.detached(async () => client.run('pay', async (lock) => (await lock.extend()) > 0));
+    });
+    expect(await next).toBe(true);
+    expect(alarms()).toEqual([]);
+  });
+
+  test('succeeds if the event loop blocks beyond the lease once the result is sent', async () => {
+    const client = await start();
+    const work = (): string => (void fixture.sleep(1).then(async () => fixture.block(client, 2_500)), 'paid');
+    expect(await client.idempotent('pay', work, { ttl: '1500ms' })).toBe('paid');
+    expect(alarms()).toEqual([]);
+  });
+
+  test('gives repeats that do not wait their result: many at once, beside a holder, and in a cooldown', async () => {
+    const [client, other] = [await start(), fixture.client()];
+    const repeat = async (key: string): Promise<unknown[]> => {
+      const calls = Array.from({ length: 50 }, async () => client.idempotent(key, () => 'again', { wait: 0 }));
+      return [...new Set(await Promise.all(calls))];
+    };
+    await other.idempotent('pay', () => 'paid');
+    expect(await repeat('pay')).toEqual(['paid']);
+    expect(await other.run('pay', async () => repeat('pay'))).toEqual(['paid']);
+    expect(await client.run('pay', async () => client.detached(async () => repeat('pay')))).toEqual(['paid']);
+    await client.idempotent('refund', () => 'refunded', { minHold: '2s' });
+    expect([await other.isLocked('refund'), await repeat('refund')]).toEqual([true, ['refunded']]);
+  });
+
+  test('is one request to the telemetry, and so is its repeat, which is dropped', async () => {
+    const steps: string[] = [];
+    const note = (step: string) => () => void steps.push(step);
+    const acquired = (): object => (
+      steps.push('acquired'),
+      { ended: ({ outcome }: { outcome: string }) => steps.push(outcome) }
+    );
+    const acquiring = (): object => ({ acquired, refused: note('refused'), dropped: note('dropped') });
+    const client = fixture.client({ telemetry: { observe: () => ({ acquiring }) } });
+    for (let times = 0; times < 2; times++) await client.idempotent('pay', () => 1);
+    expect(steps).toEqual(['acquired', 'released', 'dropped']);
+  });
+
+  test("ends a repeat's request on the diagnostics channel", async () => {
+    const client = await start();
+    const ended: unknown[] = [];
+    const channel = 'tracing:nestjs-redis-lock:acquire:asyncEnd';
+    const note = (message: unknown): void => void ended.push(message);
+    subscribe(channel, note);
+    for (let times = 0; times < 2; times++) await client.idempotent('pay', () => 1);
+    unsubscribe(channel, note);
+    expect(ended).toMatchObject([{ path: 'immediate' }, { key: 'pay', dropped: true }]);
+  });
+});
