@@ -1,5 +1,6 @@
 import { faultsInjected, zero } from '../../testkit/campaign/figures.mjs';
 import { checkHistory } from '../../testkit/history/history.mjs';
+import { checkPayments } from '../../testkit/history/payments.mjs';
 
 /** @typedef {import('../../testkit/history/critical-section.mjs').HoldRecord} HoldRecord */
 
@@ -8,6 +9,8 @@ import { checkHistory } from '../../testkit/history/history.mjs';
  *
  * @typedef {object} Run
  * @property {readonly HoldRecord[]} holds
+ * @property {readonly import('../../testkit/history/payments.mjs').Paid[] | undefined} paid undefined if the store keeps no results
+ * @property {readonly import('../../testkit/history/payments.mjs').Span[]} losses the faults that may have lost results
  * @property {Record<string, number>} counters the final value of each key's counter
  * @property {Record<string, number>} faults the number injected of each kind
  * @property {number} ms how long faults were injected, excluding refusals, whose duration depends on the library
@@ -29,12 +32,12 @@ export function leastContended(ms) {
 const LONGEST_BETWEEN_FAULTS_MS = 5_000;
 
 /**
- * The nine figures of a run.
+ * The figures of a run.
  *
  * @param {Run} run
  * @returns {import('../../testkit/campaign/figures.mjs').Figure[]}
  */
-export function figuresOf({ holds, counters, faults, ms, asked, mishandled, leftovers, crashes }) {
+export function figuresOf({ holds, paid, losses, counters, faults, ms, asked, mishandled, leftovers, crashes }) {
   const violations = checkHistory(holds, counters);
   const of = (/** @type {string} */ kind) => violations.flatMap((one) => (one.kind === kind ? [one.what] : []));
   const contended = contendedOf(holds);
@@ -44,6 +47,8 @@ export function figuresOf({ holds, counters, faults, ms, asked, mishandled, left
     zero('overlaps of valid holds', of('overlap')),
     zero('tokens out of order', of('order')),
     zero('lost updates behind the fence', of('lost update')),
+    { name: 'idempotent calls', value: paid?.length ?? 0, good: paid?.length !== 0, details: [] },
+    zero('payments repeated or mixed up', checkPayments(paid ?? [], holds, losses)),
     { name: 'longest time nobody could lock', value: `${Math.round(longestGap(holds))} ms`, good: true, details: [] },
     zero('mishandled refusals', mishandled),
     zero('keys left over', leftovers),

@@ -23,6 +23,9 @@ const STOPPED_MS = 3_500;
 /** The time limit for a run that a slow machine extends to reach enough acquisitions. @param {number} ms */
 const longest = (ms) => Math.max(4 * ms, 90_000);
 
+/** The faults after which a stored result may be gone. */
+const LOSES_DATA = new Set(['server restarted empty', 'master killed']);
+
 /** How long leftover keys, such as an abandoned queue, may take to expire, in ms. */
 const ENDS_BY_ITSELF_MS = 20_000;
 
@@ -57,6 +60,7 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
     ttls: LEASES_MS,
     fair: servers.shares ? 0.2 : 0,
     together: 0.1,
+    payments: servers.shares ? 0.25 : 0,
     seed,
     library,
   });
@@ -80,6 +84,16 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
       refusedMs += clock() - began;
     },
   };
+  /** @type {import('../../testkit/history/payments.mjs').Span[]} */
+  const losses = [];
+  for (const [name, fault] of Object.entries(faults)) {
+    if (!LOSES_DATA.has(name)) continue;
+    faults[name] = async (pick, share) => {
+      const from = clock();
+      await fault(pick, share);
+      losses.push({ from, until: clock() });
+    };
+  }
   said(`   0.0 s  (${clock().toFixed(0)} ms on the clock of the holds)`);
   const isOver = (/** @type {number} */ elapsed) =>
     elapsed >= ms && (elapsed >= longest(ms) || contendedOf(workers.holds) >= leastContended(ms));
@@ -88,6 +102,8 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
   await workers.finish();
   return {
     holds: workers.holds,
+    paid: servers.shares ? workers.paid : undefined,
+    losses,
     counters: await valuesOf(judge.url, keys),
     faults: injected.faults,
     ms: injected.ms - refusedMs,

@@ -19,7 +19,7 @@ import { LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.mjs';
  * @property {readonly RedisServer[]} nodes all servers that may store locks
  * @property {Record<string, Fault>} faults
  * @property {readonly import('../../testkit/campaign/refusals.mjs').Refusal[]} refusals the refusals that cause no failover
- * @property {boolean} shares whether the topology supports semaphores and read/write locks
+ * @property {boolean} shares whether the topology supports semaphores, read/write locks and idempotent calls
  * @property {() => Promise<void>} stop
  */
 

@@ -52,6 +52,11 @@ class Worker {
     return holdsOf(this.#said, this.#killedAt);
   }
 
+  get paid() {
+    const said = /** @type {unknown[]} */ (this.#said.filter(({ event }) => event === 'paid'));
+    return /** @type {import('../../testkit/history/payments.mjs').Paid[]} */ (said);
+  }
+
   /** Asks the process what it is waiting for. */
   async whyNotEnded() {
     this.child.kill('SIGUSR2');
@@ -176,6 +181,10 @@ export class Workers {
 
   get holds() {
     return this.#all.flatMap(({ holds }) => holds);
+  }
+
+  get paid() {
+    return this.#all.flatMap(({ paid }) => paid);
   }
 
   /** Why processes crashed or got stuck. An unhandled rejection crashes its process. */

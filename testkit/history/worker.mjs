@@ -1,7 +1,8 @@
 // A process with many callers that acquire locks, hold them briefly, and print each hold. It runs until it reads the
 // line `finish` or stdin closes. The line `block <ms>` blocks its event loop. `servers` holds the client's connection
 // options, `library` is the path of another copy of the library, `kinds` says which keys are 'semaphore' or
-// 'read/write', and `together` is the fraction of calls that acquire all plain keys at once.
+// 'read/write', `together` is the fraction of calls that acquire all plain keys at once, and `payments` that of
+// idempotent calls.
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
@@ -9,6 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { randomOf } from '../campaign/plan.mjs';
 import { clock, CriticalSection } from './critical-section.mjs';
 import { FencedCounter } from './fenced-counter.mjs';
+import { PAYMENT_KEEP_MS } from './payments.mjs';
 
 const {
   name,
@@ -20,6 +22,7 @@ const {
   callers,
   fair = 0,
   together = 0,
+  payments = 0,
   ttls = [500, 900],
   kinds = {},
   watchdog,
@@ -111,6 +114,28 @@ async function call(who) {
 }
 
 /**
+ * Makes one of the last few payments, which other processes make too. They share the slots of the plain keys.
+ *
+ * @param {string} who
+ */
+async function pay(who) {
+  const number = Math.floor(clock() / 100 - upTo(4));
+  const key = `{${plain[number % plain.length]}}:payment:${number}`;
+  waitsFor.set(who, `pay ${key}`);
+  /** @param {import('nestjs-redis-lock').LockHandle} lock */
+  const work = async (lock) => {
+    const section = new CriticalSection(lock, who);
+    await sleep(upTo(8));
+    section.look();
+    say('held', section.end({}));
+    return { key, ranAt: section.from };
+  };
+  const options = { ttl: ttls[number % ttls.length], wait: random() < 0.3 ? 0 : 5_000, keep: PAYMENT_KEEP_MS };
+  say('paid', { key, result: await locks.idempotent(key, work, options), at: clock() });
+  waitsFor.delete(who);
+}
+
+/**
  * Runs one critical section for one key.
  *
  * @param {import('nestjs-redis-lock').LockHandle} lock
@@ -145,7 +170,7 @@ async function stay(lock, who, asked, is) {
 async function callAgainAndAgain(who) {
   while (!finished) {
     try {
-      await call(who);
+      await (random() < payments ? pay(who) : call(who));
     } catch (error) {
       if (!isLockError(error) || error.code === 'LOCK_ARGUMENT') throw error;
       waitsFor.delete(who);

@@ -18,6 +18,8 @@ function holds(count: number, more: Partial<HoldRecord> = {}): HoldRecord[] {
 
 const good: Run = {
   holds: holds(1_001),
+  paid: [{ key: 'payment', at: 20, result: { key: 'payment', ranAt: 10 } }],
+  losses: [],
   counters: { order: 0 },
   faults: { 'server hangs': 4, 'process killed': 2 },
   ms: 30_000,
@@ -30,7 +32,22 @@ const good: Run = {
 const figure = (run: Run, name: string): Figure | undefined => figuresOf(run).find((each) => each.name === name);
 
 describe('The report of a chaos run', () => {
-  test('has its nine figures', () => {
+  test('counts a payment that runs after a caller has its result, unless a server may have lost that', () => {
+    const ranAt = (from: number, losses: Run['losses'] = []): unknown => {
+      const again = holds(1, { key: 'payment', from, until: from + 1 });
+      return figure({ ...good, holds: again, losses }, 'payments repeated or mixed up')?.value;
+    };
+    expect([ranAt(15), ranAt(30), ranAt(20_000)]).toEqual([0, 1, 0]);
+    expect([0, 25, 35].map((from) => ranAt(30, [{ from, until: from + 2 }]))).toEqual([1, 0, 1]);
+  });
+
+  test("counts a call that gets another payment's result, and fails if no call got any", () => {
+    const paid = [{ key: 'payment', at: 20, result: { key: 'refund', ranAt: 10 } }];
+    expect(figure({ ...good, paid }, 'payments repeated or mixed up')?.value).toBe(1);
+    expect([[], undefined].map((none) => isGood(figuresOf({ ...good, paid: none })))).toEqual([false, true]);
+  });
+
+  test('has its figures', () => {
     const figures = figuresOf(good);
     expect(figures.map(({ name, value }) => [name, value])).toEqual([
       ['contended acquisitions', 1_000],
@@ -38,6 +55,8 @@ describe('The report of a chaos run', () => {
       ['overlaps of valid holds', 0],
       ['tokens out of order', 0],
       ['lost updates behind the fence', 0],
+      ['idempotent calls', 1],
+      ['payments repeated or mixed up', 0],
       ['longest time nobody could lock', '10 ms'],
       ['mishandled refusals', 0],
       ['keys left over', 0],
