@@ -89,13 +89,31 @@ describeWithRedisServer("By default, the watchdog's thread", () => {
     expect(fixture.warnings).toEqual([]);
   });
 
-  test("ends with the last client, whose close() doesn't wait for that", async () => {
-    const client = await builtClient(fixture);
-    await client.run('order', () => undefined);
-    const terminate = jest.spyOn(Worker.prototype, 'terminate').mockReturnValueOnce(new Promise(() => undefined));
-    await client.close();
-    expect(terminate).toHaveBeenCalledTimes(1);
-    await (terminate.mock.contexts[0] as Worker).terminate();
+  test('serves all clients, ends after the last one, and starts again for a later one', async () => {
+    const script = `
+      const { once } = require('node:events');
+      const threads = [];
+      process.on('worker', (worker) => threads.push(worker));
+      const open = async () => {
+        const locks = require('nestjs-redis-lock/core').createLockClient({ connection: process.argv[1], commandTimeout: '10s' });
+        return { locks, watchdog: (await locks.run('order', () => locks.health({ timeout: '10s' }))).watchdog };
+      };
+      (async () => {
+        const first = await open();
+        const second = await open();
+        await first.locks.close();
+        await second.locks.close();
+        threads[0].ref();
+        await once(threads[0], 'exit');
+        const startedBefore = threads.length;
+        const third = await open();
+        console.log(JSON.stringify([startedBefore, threads.length, second.watchdog, third.watchdog]));
+        await third.locks.close();
+      })();
+    `;
+    const args = ['--eval', script, fixture.url];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname });
+    expect(JSON.parse(stdout.trim().split('\n').at(-1) ?? '')).toEqual([1, 2, 'thread', 'thread']);
   });
 
   test('lets the first health check resolve under fake timers', async () => {

@@ -51,6 +51,8 @@ export const PULSE = {
   lookAt: 2,
   /** 1 once the standby thread has loaded. */
   hasStarted: 3,
+  /** How many clients use the thread. It's far below zero once the thread has found none, and ends. */
+  users: 4,
 } as const;
 
 /** The shared memory in which the threads publish their own state. */
