@@ -1,6 +1,7 @@
 const OWN = 'nestjs-redis-lock';
 const RATE = 'opsPerSecond';
 const CPU = 'ownCpuUsPerOp';
+const REDIS_CPU = 'redisCpuUsPerOp';
 const ON_NODES = {
   [OWN]: `${OWN}, 5 nodes`,
   floor: 'a bare majority',
@@ -24,7 +25,7 @@ export const PAGE_ROWS = [
     RATE,
     { [OWN]: `${OWN}, metrics` },
   ],
-  ['Redis CPU per lock, µs: 64 callers', '每把锁的 Redis CPU，µs：64 个调用者', 'own-keys', 'redisCpuUsPerOp'],
+  ['Redis CPU per lock, µs: 64 callers', '每把锁的 Redis CPU，µs：64 个调用者', 'own-keys', REDIS_CPU],
   ['Commands per lock: 64 callers', '每把锁的命令数：64 个调用者', 'own-keys', 'requestsPerOp'],
   ['Time to the result, ms: 1 ms round trip', '得到结果的时间，ms：往返 1 ms', 'distant', 'msPerOp'],
   [
@@ -73,6 +74,19 @@ export const PAGE_ROWS = [
     CPU,
   ],
   ['The same on Fastify, with 10 kB each way', '同上，Fastify，请求和响应各 10 kB', 'idempotent-10kb', CPU],
+  ['The same on Fastify, for a replay', '同上，Fastify，重放', 'replay', CPU],
+  [
+    'Redis CPU per request, µs: locked, on Fastify',
+    '每个请求的 Redis CPU，µs：加锁，Fastify',
+    'route-fastify',
+    REDIS_CPU,
+  ],
+  [
+    'Redis CPU per request, µs: idempotent, on Fastify',
+    '每个请求的 Redis CPU，µs：幂等，Fastify',
+    'idempotent-fastify',
+    REDIS_CPU,
+  ],
   [
     'Locks/s: 64 callers, a semaphore each',
     '每秒加锁：64 个调用者，各用一个信号量',

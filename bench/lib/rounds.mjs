@@ -16,6 +16,9 @@ import { startChild } from './start-child.mjs';
 const sums = new Set(['failures', 'cutOff', 'bursts', 'publishes']);
 const highest = new Set(['max']);
 
+/** One process can be 1.4 times as fast as another with the same code, so those that stay warm are replaced too. */
+const ROUNDS_PER_PROCESS = 7;
+
 /** A round takes a minute or two at most. */
 const limitMs = 300_000;
 
@@ -64,7 +67,12 @@ export async function runWorkload(work, competitors, rounds, jobFor, tell) {
     return resultOf(warm.get(job.competitor));
   };
   const run = work.staysWarm ? runWarm : runRound;
+  const stopWarm = () => {
+    for (const child of warm.values()) child.kill('SIGKILL');
+    warm.clear();
+  };
   for (let round = 0; round < rounds; round++) {
+    if (round % ROUNDS_PER_PROCESS === 0) stopWarm();
     for (let turn = 0; turn < names.length; turn++) {
       // Each round begins with another one.
       const name = names[(turn + round) % names.length] ?? '';
@@ -74,7 +82,7 @@ export async function runWorkload(work, competitors, rounds, jobFor, tell) {
       done.push(await run({ ...jobFor(name), work: work.name, competitor: name }));
     }
   }
-  for (const child of warm.values()) child.kill('SIGKILL');
+  stopWarm();
   return competitors.map(({ name, group }) => ({ competitor: name, group, ...summary(results.get(name) ?? []) }));
 }
 

@@ -36,12 +36,13 @@ export const routeWorkloads = [
   routeWork('idempotent', 'Express', 'orders', 'IdempotentHandler'),
   routeWork('idempotent-fastify', 'Fastify', 'orders', 'IdempotentHandler'),
   routeWork('idempotent-10kb', 'Fastify', 'orders', 'IdempotentHandler', LINES),
+  routeWork('replay', 'Fastify', 'repeats', 'IdempotentHandler'),
 ];
 
 /**
  * @param {string} name
  * @param {Platform} platform
- * @param {'orders' | 'views'} route only an order takes a lock
+ * @param {'orders' | 'repeats' | 'views'} route a view takes no lock, and a repeat is an order that was sent before
  * @param {Guard} [guard] this library's decorator on an order
  * @param {object[]} [lines] what each request and each response also carry
  * @returns {import('./index.mjs').Workload}
@@ -50,7 +51,7 @@ function routeWork(name, platform, route, guard = 'Locked', lines) {
   const isIdempotent = guard === 'IdempotentHandler';
   return {
     name,
-    title: `A Nest route on ${platform}, ${CONNECTIONS} connections, ${route === 'orders' ? `@${guard}, a key per request` : 'no lock'}${lines ? ', 10 kB each way' : ''}`,
+    title: `A Nest route on ${platform}, ${CONNECTIONS} connections, ${route === 'views' ? 'no lock' : `@${guard}, a key per ${route === 'orders' ? 'request' : 'connection'}`}${lines ? ', 10 kB each way' : ''}`,
     takes: (competitor) => isOwn(competitor) || competitor.group === (isIdempotent ? 'idempotency' : 'peer'),
     staysWarm: true,
     columns: [
@@ -66,10 +67,9 @@ function routeWork(name, platform, route, guard = 'Locked', lines) {
         workers.send('start', url);
         await workers.all('idle');
         const load = async (/** @type {string} */ path, /** @type {number} */ ms) => {
-          const before = served;
           workers.send('load', { path, ms });
-          await workers.all('idle');
-          return { ops: served - before };
+          const [ops] = await workers.all('idle');
+          return { ops: Number(ops) };
         };
         // What locking leaves switched on in a process, such as tracking async contexts, counts for its other routes too.
         await load('orders', 200);
@@ -90,21 +90,28 @@ async function sendRequests({ send, told }, isIdempotent, json) {
   send('ready');
   const pool = new Pool(String(await told('start')), { connections: CONNECTIONS });
   let id = 0;
+  let answered = 0;
   const post = async (/** @type {import('undici').Dispatcher.RequestOptions} */ request) => {
     const { statusCode, body } = await pool.request(request);
     const text = await body.text();
+    answered++;
     if (statusCode !== 201) throw new Error(`The route responded with ${statusCode}: ${text}`);
     return text;
   };
   const postUntil = async (/** @type {string} */ path, /** @type {number} */ until) => {
-    for (;;) {
-      const request = { method: 'POST', path: `/${path}/${++id}`, ...(isIdempotent && newPayment(json)) };
+    const next = () => ({
+      method: 'POST',
+      path: `/${path === 'views' ? path : 'orders'}/${++id}`,
+      ...(isIdempotent && newPayment(json)),
+    });
+    for (let request = next(); ; request = path === 'repeats' ? request : next()) {
       const text = await post(request);
       if (performance.now() >= until) return { request, text };
     }
   };
   for (;;) {
-    send('idle');
+    send('idle', answered);
+    answered = 0;
     const { path, ms } = /** @type {{ path: string, ms: number }} */ (await told('load'));
     const until = performance.now() + ms;
     const [last] = await Promise.all(Array.from({ length: CONNECTIONS }, () => postUntil(path, until)));
@@ -126,7 +133,12 @@ function newPayment(body) {
  * @param {Guard} guard
  */
 async function partsOf({ lib, url, open }, competitor, guard) {
-  if (competitor.group === 'peer') return { imports: [], guards: [], peer: await open() };
+  if (competitor.group === 'peer') {
+    const peer = await open();
+    return guard === 'Locked'
+      ? { imports: [], guards: [], peer }
+      : { imports: [], guards: [await interceptorOf(peer)] };
+  }
   if (competitor.group === 'idempotency') {
     const { Idempotent, NodeIdempotencyModule, StorageAdapterEnum } = await import('@node-idempotency/nestjs');
     const storage = { adapter: StorageAdapterEnum.redis, options: { url } };
@@ -134,6 +146,27 @@ async function partsOf({ lib, url, open }, competitor, guard) {
   }
   const { RedisLockModule, [guard]: decorator } = await importLibrary(lib);
   return { imports: [RedisLockModule.forRoot({ connection: url, ttl: ttlMs })], guards: [decorator(KEYS[guard])] };
+}
+
+/**
+ * Locks around the pipes and the handler, as `@LockedHandler` does.
+ *
+ * @param {Awaited<ReturnType<import('./index.mjs').RoundContext['open']>>} peer
+ */
+async function interceptorOf(peer) {
+  const { UseInterceptors } = await import('@nestjs/common');
+  const { defer, lastValueFrom } = await import('rxjs');
+  return UseInterceptors({
+    intercept: (context, next) =>
+      defer(async () => {
+        const release = await peer.acquire(`order:${context.switchToHttp().getRequest().params.id}`);
+        try {
+          return await lastValueFrom(next.handle());
+        } finally {
+          await release();
+        }
+      }),
+  });
 }
 
 /**
