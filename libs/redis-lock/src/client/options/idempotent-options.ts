@@ -37,14 +37,18 @@ export const DEFAULT_MAX_BYTES = 65_536;
 
 const MAX_BYTES_LIMIT = 16_777_216;
 
+type SplitOptions = ResultSettings & { readonly lockOptions: LockOptions };
+
+/** A decorated method passes the same options with each call. */
+const ofMethods = new WeakMap<IdempotentOptions, SplitOptions>();
+
 /**
  * Validates how the result is stored, and separates those options from the ones of the lock.
  * @throws LockArgumentError
  */
-export function splitIdempotentOptions(
-  subject: Subject,
-  options: IdempotentOptions = {},
-): ResultSettings & { readonly lockOptions: LockOptions } {
+export function splitIdempotentOptions(subject: Subject, options: IdempotentOptions = {}): SplitOptions {
+  const known = ofMethods.get(options);
+  if (known) return known;
   assertOptionsObject(options, subject);
   const { keep = DEFAULT_KEEP_MS, maxBytes = DEFAULT_MAX_BYTES, ...lockOptions } = options;
   // A rest leaves out what is hidden.
@@ -53,7 +57,9 @@ export function splitIdempotentOptions(
   if (!Number.isSafeInteger(maxBytes) || maxBytes < 1 || maxBytes > MAX_BYTES_LIMIT) {
     throwInvalidOption('maxBytes', maxBytes, `a whole number from 1 to ${MAX_BYTES_LIMIT}`, subject);
   }
-  return { keepMs: parseDuration(keep, 'keep', subject, RETENTION), maxBytes, lockOptions };
+  const split = { keepMs: parseDuration(keep, 'keep', subject, RETENTION), maxBytes, lockOptions };
+  if (METHOD_SETTINGS in options) ofMethods.set(options, split);
+  return split;
 }
 
 /** @throws LockArgumentError for several keys. */

@@ -1,61 +1,38 @@
-import { Observable } from 'rxjs';
-
-/** The last value of a handler. */
-export class LastValue {
-  constructor(readonly value: unknown) {}
-}
+import type { Observer } from 'rxjs';
 
 /**
- * Marks the last value of an Observable that completes in the same turn, as one made from a promise or a plain value
- * does. All other values are passed on at once.
+ * Finds the last value of an Observable that completes in the same turn, as one made from a promise or a plain value
+ * does, and gives it to `onLast`. All other values are passed on in that turn.
  */
-export function markLastValue(source: Observable<unknown>): Observable<unknown> {
-  return new Observable((subscriber) => {
-    let buffered: { readonly value: unknown } | undefined;
-    const flush = (): void => {
-      const item = buffered;
-      buffered = undefined;
-      if (item) subscriber.next(item.value);
-    };
-    return source.subscribe({
-      next: (value) => {
-        flush();
-        const current = { value };
-        buffered = current;
-        queueMicrotask(() => {
-          if (buffered === current) flush();
-        });
-      },
-      error: (error: unknown) => {
-        flush();
-        subscriber.error(error);
-      },
-      complete: () => {
-        if (buffered) subscriber.next(new LastValue(buffered.value));
-        buffered = undefined;
-        subscriber.complete();
-      },
-    });
-  });
-}
+export class LastValueObserver implements Observer<unknown> {
+  private buffered: { readonly value: unknown } | undefined;
 
-/**
- * Delays the marked value until the source has completed. Some transports send each value as it arrives, so they would
- * respond before the lock is released, and before it's known whether the lock was lost.
- */
-export function emitLastValueAtEnd(source: Observable<unknown>): Observable<unknown> {
-  return new Observable((subscriber) => {
-    let last: LastValue | undefined;
-    return source.subscribe({
-      next: (value) => {
-        if (value instanceof LastValue) last = value;
-        else subscriber.next(value);
-      },
-      error: (error: unknown) => subscriber.error(error),
-      complete: () => {
-        if (last) subscriber.next(last.value);
-        subscriber.complete();
-      },
-    });
-  });
+  constructor(
+    private readonly target: Observer<unknown>,
+    private readonly onLast: (value: unknown) => void,
+  ) {}
+
+  next(value: unknown): void {
+    this.flush();
+    const current = (this.buffered = { value });
+    void Promise.resolve().then(() => this.buffered === current && this.flush());
+  }
+
+  error(error: unknown): void {
+    this.flush();
+    this.target.error(error);
+  }
+
+  complete(): void {
+    const { buffered } = this;
+    this.buffered = undefined;
+    if (buffered) this.onLast(buffered.value);
+    this.target.complete();
+  }
+
+  private flush(): void {
+    const { buffered } = this;
+    this.buffered = undefined;
+    if (buffered) this.target.next(buffered.value);
+  }
 }

@@ -39,8 +39,9 @@ export async function identifyRequest(request: IdempotentRequest): Promise<Reque
     isPartial = true;
     return '';
   };
+  const fields = multipartFieldsOf(body);
   const fingerprint =
-    jsonDigest([method, originalUrl, await withoutStreams(body)], (value) =>
+    jsonDigest([method, originalUrl, (fields && (await withoutStreams(fields))) ?? body], (value) =>
       Symbol.iterator in value ? rest.push(elementsOf(value as Iterable<unknown>)) : markPartial(),
     ) ?? markPartial() + jsonDigest([method, originalUrl], markPartial);
 
@@ -73,15 +74,19 @@ interface MultipartField extends Record<string, unknown> {
 }
 
 /** With `attachFieldsToBody`, each field of `@fastify/multipart` has its stream and points back to the body. */
-async function withoutStreams(body: unknown): Promise<unknown> {
+function multipartFieldsOf(body: unknown): MultipartField[] | undefined {
   const fields = isPlain(body) ? Object.values(body) : [];
   const isField = (field: unknown): field is MultipartField => isPlain(field) && field['fields'] === body;
   const isMultipart = fields.every((each) => (Array.isArray(each) ? each.every(isField) : isField(each)));
-  if (!isMultipart || fields.flat().length === 0) return body;
+  return isMultipart && fields.flat().length > 0 ? (fields.flat() as MultipartField[]) : undefined;
+}
+
+/** Undefined if the content of a field is gone. */
+async function withoutStreams(fields: readonly MultipartField[]): Promise<unknown[] | undefined> {
   const described: unknown[] = [];
-  for (const field of fields.flat() as MultipartField[]) {
+  for (const field of fields) {
     const bytes = await bufferedBytes(field);
-    if (!bytes && !('value' in field)) return body;
+    if (!bytes && !('value' in field)) return undefined;
     const content = bytes ? createHash('sha256').update(bytes).digest('base64url') : field['value'];
     described.push([field['fieldname'], field['filename'], field['mimetype'], content]);
   }

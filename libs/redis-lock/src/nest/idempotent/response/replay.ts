@@ -35,8 +35,9 @@ export function replayBody({ sent, body }: StoredResponse, raw: ServerResponse):
   if (sent && !raw.writableEnded && raw.statusCode < 400) raw.end(bytesOf(sent, body));
 }
 
-function bytesOf({ base64, text }: SentResponse, result: unknown): Buffer {
-  return base64 === undefined ? Buffer.from(text ?? JSON.stringify(result)) : Buffer.from(base64, 'base64');
+/** Node sends a string in one piece with the head, which is faster. */
+function bytesOf({ base64, text }: SentResponse, result: unknown): Buffer | string {
+  return base64 === undefined ? (text ?? JSON.stringify(result)) : Buffer.from(base64, 'base64');
 }
 
 function valueOf({ headers, text }: SentResponse): unknown {
@@ -47,7 +48,7 @@ function valueOf({ headers, text }: SentResponse): unknown {
   }
 }
 
-function sendInstead(response: ServerResponse, { status, headers }: SentResponse, bytes: Buffer): void {
+function sendInstead(response: ServerResponse, { status, headers }: SentResponse, bytes: Buffer | string): void {
   const setAll = (all: SentResponse['headers']): void => {
     for (const [name, value] of Object.entries(all)) if (value !== undefined) response.setHeader(name, value);
   };
@@ -65,7 +66,7 @@ function sendInstead(response: ServerResponse, { status, headers }: SentResponse
     for (const name of response.getHeaderNames()) if (REPLACED.test(name)) response.removeHeader(name);
     response.statusCode = status;
     setAll(headers);
-    if (hasBody(response)) response.setHeader('Content-Length', bytes.length);
+    if (hasBody(response)) response.setHeader('Content-Length', Buffer.byteLength(bytes));
     if (callback) response.once('finish', callback);
     return response.end(bytes);
   });

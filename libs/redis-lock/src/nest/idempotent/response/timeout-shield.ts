@@ -30,7 +30,7 @@ export class TimeoutShield {
   /** The listeners for the response's end that have been called, or that the real end will call. */
   private readonly notified = new Set<unknown>();
   /** Copies the listeners for `drain`, which `compression` takes away. Only they wake a `pipeline` from an iterable. */
-  private readonly drains = new EventEmitter().setMaxListeners(0);
+  private drains: EventEmitter | undefined;
 
   constructor(
     private readonly response: HttpResponse,
@@ -66,7 +66,8 @@ export class TimeoutShield {
   /** Adds no listeners, because each retry by an interceptor has its own shield, and Node warns of too many. */
   private watchEvents(): () => void {
     return hookCalls(this.raw, ['emit', 'on', 'off', 'removeListener'], (method, [event, listener], proceed) => {
-      if (method !== 'emit' && event === 'drain') this.drains[method](event, listener as () => void);
+      if (method !== 'emit' && event === 'drain')
+        (this.drains ??= new EventEmitter().setMaxListeners(0))[method](event, listener as () => void);
       if (method !== 'emit') return proceed();
       if (event === 'finish') this.takeEndListeners();
       // Middleware may have undone the hook on `end`, as express-winston does.
@@ -149,7 +150,7 @@ export class TimeoutShield {
     time.setImmediate(() => {
       // Until the real end, the real events are still to come.
       const isDone = method === 'end' && raw.writableEnded;
-      const waiting = isDone ? [...this.takeEndListeners(), ...this.drains.rawListeners('drain')] : [];
+      const waiting = isDone ? [...this.takeEndListeners(), ...(this.drains?.rawListeners('drain') ?? [])] : [];
       for (const each of [args.at(-1), ...waiting]) if (typeof each === 'function') each.call(raw);
     });
     return method === 'write' || raw;
