@@ -47,10 +47,10 @@ describeWithRedis('The dashboard stream', () => {
     const processes = await page.until(
       'all processes appear',
       ({ processes: rows }) =>
-        rows?.length === 2 && rows.every(({ waits }) => waits === 1) && rows.some(({ holds }) => holds > 0) && rows,
+        rows?.length === 3 && rows.every(({ waits }) => waits === 1) && rows.some(({ holds }) => holds > 0) && rows,
     );
     expect(processes.map(({ holding }) => holding).flat()).toEqual(['order:7']);
-    expect(processes.map(({ version }) => version)).toEqual([VERSION, VERSION]);
+    expect(processes.flatMap(({ version }) => version ?? [])).toEqual([VERSION, VERSION]);
   });
 
   test('sends a lock only once until it changes', async () => {

@@ -1,58 +1,92 @@
 import { expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
 import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.mjs';
-import { LiveFeed } from '../../libs/redis-lock/src/dashboard/feed/live-feed.js';
-import type { Frame } from '../../libs/redis-lock/src/dashboard/frames.js';
 import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';
+import { NestFixture } from '../nest/support/nest-fixture.js';
 import { documentedPermissions, makeUser, refusals } from '../support/acl.js';
-import { ClientFixture } from '../support/client-fixture.js';
-import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../support/redis.js';
+import { describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
+import { dashboard } from './support/dashboard-app.js';
+import { PageStream } from './support/page-stream.js';
 
-describeWithRedisServer('The dashboard receives locks and the reports of other processes', () => {
-  const fixture = ClientFixture.of(() => ({}));
+const SHOWN_AND_RELEASED = {
+  processes: [
+    { holding: [], waitingFor: ['order:7'], reports: false },
+    { holding: ['order:7'], waitingFor: [], reports: true },
+  ],
+  response: [200, { released: [{ member: expect.any(String), told: expect.any(Boolean) }], removed: [] }],
+  outcome: 'lost',
+};
 
-  /** A process that holds a lock for which its own callers wait, and another one that shows the page. */
-  async function waitingAsShown(options: Partial<LockClientOptions>): Promise<number> {
-    const reporting = fixture.client({ commandTimeout: LONG_COMMAND_TIMEOUT, ...options });
-    const showing = fixture.client({ commandTimeout: LONG_COMMAND_TIMEOUT, ...options });
+describeWithRedisServer('The dashboard shows the locks of other processes, and force-releases one', () => {
+  const fixture = NestFixture.use();
+
+  /** One process holds a lock and reports, one waits without reporting, and a third serves the page. */
+  async function showAndRelease(options: Pick<LockClientOptions, 'connection' | 'nodes' | 'nodeTimeout'>) {
+    const [reporting, silent] = [fixture.client(options), fixture.client(options)];
     new Reporter(reporting as never);
-    await reporting.acquire('order:7', { wait: '10s', reentrant: false });
-    for (let n = 0; n < 3; n++) reporting.run('order:7', () => undefined, { wait: '1m' }).catch(() => undefined);
-    const frames: Frame[] = [];
-    const leave = new LiveFeed(showing as never).add({
-      key: undefined,
-      send: (text) => frames.push(JSON.parse(text) as Frame),
+    const held = await reporting.acquire('order:7', { wait: '10s', reentrant: false });
+    const next = silent.acquire('order:7', { wait: '1m' });
+    await waitFor(async () => (await silent.inspect('order:7')).waiters[0]?.listening, { what: 'the other waits' });
+    const server = await fixture.server({ lock: options, imports: [dashboard({ actions: true })] });
+    const page = await PageStream.open(`${server.url}/locks?stream&lock=order%3A7`);
+    fixture.closeLater(() => page.close());
+    const rows = await page.until('all processes appear', ({ processes }) => {
+      const busy = processes?.filter(({ holds, waits }) => holds + waits > 0);
+      return busy?.length === 2 && busy.some(({ version }) => version) && busy;
     });
-    fixture.closeLater(async () => leave());
-    const rows = (): number[] =>
-      frames.flatMap(({ locks }) => locks?.changed.find(({ key }) => key === 'order:7')?.waiting ?? []);
-    await waitFor(() => rows().includes(3), { what: 'all callers are counted', timeoutMs: 30_000 });
-    return rows().at(-1) ?? 0;
+
+    for (let n = 0; n < 3; n++) reporting.run('order:7', () => undefined, { wait: '1m' }).catch(() => undefined);
+    const { holders } = await page.until('the reported callers are counted too', ({ locks }) =>
+      locks?.changed.find(({ key, waiting }) => key === 'order:7' && waiting === 4),
+    );
+    const release = { action: 'release', key: 'order:7', member: holders[0]?.member };
+    const { status, json } = await server.post('/locks', release, { 'sec-fetch-site': 'same-origin' });
+    const { fencingToken } = await next;
+    await page.until('the next holder appears', ({ open }) => open?.holders[0]?.token === fencingToken);
+    return {
+      processes: rows.map(({ holding, waitingFor, version }) => ({ holding, waitingFor, reports: Boolean(version) })),
+      response: [status, json],
+      outcome: await held.release(),
+    };
   }
 
   test('through Sentinels', async () => {
     const group = await startSentinelGroup({ replicas: 1 });
     fixture.closeLater(group.stop);
-    expect(await waitingAsShown({ connection: group.connection })).toBe(3);
+    expect(await showAndRelease({ connection: group.connection })).toEqual(SHOWN_AND_RELEASED);
   });
 
   test('in a Cluster', async () => {
     const cluster = await startCluster({ replicasPerMaster: 0 });
     fixture.closeLater(async () => cluster.stop());
-    expect(await waitingAsShown({ connection: { cluster: cluster.seeds } })).toBe(3);
+    expect(await showAndRelease({ connection: { cluster: cluster.seeds } })).toEqual(SHOWN_AND_RELEASED);
   });
 
   test('on Redlock servers', async () => {
     const nodes = await startNodes(3);
     fixture.closeLater(async () => Promise.all(nodes.map(async (node) => node.stop())));
-    expect(await waitingAsShown({ nodes: nodes.map(({ url }) => url), nodeTimeout: '5s' })).toBe(3);
+    expect(
+      await showAndRelease({ connection: undefined, nodes: nodes.map(({ url }) => url), nodeTimeout: '5s' }),
+    ).toEqual(SHOWN_AND_RELEASED);
   });
 
   test('as a user with only the permissions for locks and SCAN', async () => {
     const server = await fixture.ownRedis();
     await makeUser([server], 'locks', [...documentedPermissions(fixture.prefix), '+scan']);
-    expect(await waitingAsShown({ connection: { port: server.port, username: 'locks', password: 'secret' } })).toBe(3);
+    expect(await showAndRelease({ connection: { port: server.port, username: 'locks', password: 'secret' } })).toEqual(
+      SHOWN_AND_RELEASED,
+    );
     expect(await refusals([server])).toEqual([]);
+  });
+
+  test('unless Redis refuses, which the status tells apart from an unknown outcome', async () => {
+    const redis = await fixture.ownRedis();
+    await makeUser([redis], 'locks', ['~other:*', '&*', '+@all']);
+    const lock = { connection: { port: redis.port, username: 'locks', password: 'secret' } };
+    const server = await fixture.server({ lock, imports: [dashboard({ actions: true })] });
+    const release = { action: 'release', key: 'order:7' };
+    const { status, json } = await server.post('/locks', release, { 'sec-fetch-site': 'same-origin' });
+    expect([status, json]).toEqual([424, { message: expect.stringContaining('lacks a permission') }]);
   });
 });

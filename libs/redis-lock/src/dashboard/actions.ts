@@ -30,5 +30,8 @@ export interface TaskResponse {
   readonly started?: { readonly host: string; readonly pid: number };
 }
 
-/** The body of a response other than 200. */
+/** Precedes the name of the server's process where it stands in for a user's name. The page translates it. */
+export const DASHBOARD_ON = 'the lock dashboard on ';
+
+/** The body of a response other than 200. After a status of 500 or more, the action may still take effect. */
 export type ErrorResponse = { readonly message: string };

@@ -3,8 +3,6 @@ import { inspect } from 'node:util';
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import type { LockClient } from '../../client/lock-client.js';
 import { runInBackground } from '../../shared/async-context.js';
-import { stripKeyValues } from '../../shared/key-label.js';
-import { clientOf } from '../../store/layout.js';
 import type { Frame, LockRow } from '../frames.js';
 import { mergeHotKeys } from '../reporting/hot-key-log.js';
 import type { Reporter } from '../reporting/reporter.js';
@@ -24,6 +22,12 @@ const FRAME_MS = 500;
 
 /** A page receives a frame at least this often, in ms, so that it can detect a dead connection. */
 const HEARTBEAT_MS = 5_000;
+
+/**
+ * How long the feed keeps running after the last page has left, in ms. A page reconnects whenever it looks up a lock,
+ * which must not restart a long scan.
+ */
+const LINGER_MS = 3_000;
 
 /** An open page. */
 export interface Viewer {
@@ -51,6 +55,7 @@ export class LiveFeed {
   private readonly openLocks: OpenLocks;
   private frames = new FrameBuilder();
   private timer: NodeJS.Timeout | undefined;
+  private lingerTimer: NodeJS.Timeout | undefined;
   private readonly activity: ActivityTotals;
 
   /** @param reporter this process's own, if it has one. */
@@ -58,10 +63,13 @@ export class LiveFeed {
     private readonly client: LockClient,
     reporter?: Reporter,
   ) {
-    const rowFor = (lock: LockDetails, before: LockRow | undefined): LockRow => ({
-      ...toLockRow(lock, { template: stripKeyValues(lock.key), before }),
-      ...this.waitingFor(lock),
-    });
+    const rowFor = (lock: LockDetails, before: LockRow | undefined): LockRow =>
+      toLockRow(lock, {
+        templates: this.activity.templates.map(({ template }) => template),
+        waits: this.collector.waits.get(lock.key),
+        isReporting: (process) => this.collector.isReporting(process),
+        before,
+      });
     this.openLocks = new OpenLocks({
       client,
       rowOf: rowFor,
@@ -96,7 +104,8 @@ export class LiveFeed {
   /** Sends a page the full state, then the changes. Returns a function to call when the page closes. */
   add(viewer: Viewer): () => void {
     const { key } = viewer;
-    if (this.viewers.size === 0) runInBackground(() => this.start());
+    clearTimeout(this.lingerTimer);
+    if (!this.timer) runInBackground(() => this.start());
     const viewerState: ViewerState = { isUpToDate: false, sentAt: 0, open: undefined };
     this.viewers.set(viewer, viewerState);
     if (key !== undefined) {
@@ -107,9 +116,19 @@ export class LiveFeed {
     return () => {
       if (!this.viewers.delete(viewer)) return;
       if (key !== undefined) this.openLocks.close(key);
-      // A custom store may fail to close the subscription.
-      if (this.viewers.size === 0) this.stop().catch(() => undefined);
+      if (this.viewers.size === 0) this.lingerTimer = setTimeout(() => this.stop(), LINGER_MS);
     };
+  }
+
+  /** Stops at once, and sends no more frames to the pages that are open. */
+  stop(): void {
+    clearTimeout(this.lingerTimer);
+    clearInterval(this.timer);
+    this.timer = undefined;
+    this.viewers.clear();
+    this.lockPoller.stop();
+    // A custom store may fail to close the subscription.
+    this.collector.stop().catch(() => undefined);
   }
 
   private start(): void {
@@ -118,12 +137,6 @@ export class LiveFeed {
     this.lockPoller.start();
     void this.tasks.refresh();
     this.timer = setInterval(() => this.tick(), FRAME_MS);
-  }
-
-  private async stop(): Promise<void> {
-    clearInterval(this.timer);
-    this.lockPoller.stop();
-    await this.collector.stop();
   }
 
   private tick(): void {
@@ -165,7 +178,7 @@ export class LiveFeed {
       points: activity.points,
       revision: activity.revision,
       summary: { templates: activity.templates, hotKeys: mergeHotKeys(reports.flatMap(({ hotKeys }) => hotKeys)) },
-      processes: toProcessRows(lockPoller.rows.values(), reports),
+      processes: toProcessRows(lockPoller.processes, reports),
       tasks: mergeTaskRows(tasks.rows, reports),
       areTasksLoading: tasks.isLoading,
       status: { listing: lockPoller.listing, deaf: collector.isPubSubRefused, problems: this.problems() },
@@ -178,16 +191,5 @@ export class LiveFeed {
     const { health } = coreOf(client).engine;
     const problems = health.problems().map(({ message }) => message);
     return tasks.error ? [...problems, `Could not read the tasks in Redis: ${tasks.error}`] : problems;
-  }
-
-  /** Counts the waiting callers. Those behind a holder in their own process aren't in Redis, and come from reports. */
-  private waitingFor({ key, waiters, waiting: queued }: LockDetails): Pick<LockRow, 'waiting' | 'waitingSince'> {
-    const reported = this.collector.waits.get(key);
-    // A waiter that isn't subscribed has died in the queue.
-    const others = waiters.filter(({ member, listening }) => listening !== false && !reported?.has(clientOf(member)));
-    const counted = [...(reported?.values() ?? [])].filter(({ callers }) => callers > 0);
-    const waiting = counted.reduce((sum, { callers }) => sum + callers, others.length + queued - waiters.length);
-    const since = Math.min(...counted.map((each) => each.since), ...others.map((each) => each.since));
-    return { waiting, ...(waiting > 0 && Number.isFinite(since) && { waitingSince: since }) };
   }
 }

@@ -7,9 +7,10 @@ import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
 import type { ListReply } from '../../store/lock-store.js';
 import type { Listing, LockRow } from '../frames.js';
+import { addMembers, type SeenProcesses } from './process-rows.js';
 import { coreOf } from '../../client/core-of.js';
 
-/** The most locks that a page gets. */
+/** The most locks that a page gets. Those with the most waiting callers are kept. */
 export const MAX_LOCKS = 1_000;
 
 /** How many locks one command lists. */
@@ -37,6 +38,8 @@ export interface LockPollerDeps {
 export class LockPoller {
   /** A row keeps its identity until its lock changes, so `===` detects changes. */
   readonly rows = new Map<string, LockRow>();
+  /** The holders and waiters of the last complete scan, including those of locks without a row. */
+  processes: SeenProcesses = new Map();
   /** Whether the first page has been loaded. */
   hasScanned = false;
   listing: Listing = 'partial';
@@ -58,8 +61,14 @@ export class LockPoller {
     this.stopping?.abort();
     this.stopping = undefined;
     this.hasScanned = false;
+    this.forget();
+  }
+
+  private forget(): void {
     this.listing = 'partial';
+    this.more = false;
     this.rows.clear();
+    this.processes = new Map();
   }
 
   private async poll(signal: AbortSignal): Promise<void> {
@@ -77,30 +86,45 @@ export class LockPoller {
     }
   }
 
+  /** Reads every lock, since any may have waiters. */
   private async scan(signal: AbortSignal): Promise<void> {
     const found = new Set<string>();
+    const processes: SeenProcesses = new Map();
+    let more = false;
     let cursor: string | undefined;
     do {
       const page = await this.listPage(cursor);
       if (signal.aborted) return;
-      for (const lock of page.locks) {
-        if (isTaskBookkeeping(lock.key)) continue;
-        if (found.size >= MAX_LOCKS && !this.rows.has(lock.key)) continue;
+      if (this.listing === 'failed') this.forget();
+      for (const lock of page.locks.filter(({ key }) => !isTaskBookkeeping(key)).map(toLockDetails)) {
         found.add(lock.key);
-        this.rows.set(lock.key, this.rowOf(toLockDetails(lock)));
+        this.rows.set(lock.key, this.rowOf(lock));
+        addMembers(processes, lock);
       }
+      more ||= found.size > MAX_LOCKS;
+      this.dropCalmest(found);
       ({ cursor } = page);
       this.hasScanned = true;
       const commands = (page.commands ?? 1) + (cursor === undefined ? 0 : await this.inspectUrgent(found));
       if (signal.aborted) return;
-      if (cursor === undefined || found.size >= MAX_LOCKS) this.endScan(found, cursor !== undefined);
+      if (cursor === undefined) this.endScan(found, processes, more);
       const restMs = (commands * 1_000 * this.deps.servers()) / COMMANDS_PER_SECOND;
       await time.pause(restMs, undefined, { signal, ref: false });
-    } while (cursor !== undefined && found.size < MAX_LOCKS && !signal.aborted);
+    } while (cursor !== undefined && !signal.aborted);
   }
 
-  private endScan(found: ReadonlySet<string>, more: boolean): void {
+  /** Drops the locks beyond {@link MAX_LOCKS}. Among equals, the first found stay, so each scan keeps the same ones. */
+  private dropCalmest(found: Set<string>): void {
+    const waiting = (key: string): number => this.rows.get(key)?.waiting ?? 0;
+    for (const key of [...found].sort((one, other) => waiting(other) - waiting(one)).slice(MAX_LOCKS)) {
+      found.delete(key);
+      this.rows.delete(key);
+    }
+  }
+
+  private endScan(found: ReadonlySet<string>, processes: SeenProcesses, more: boolean): void {
     this.listing = 'complete';
+    this.processes = processes;
     this.more = more;
     for (const key of this.rows.keys()) if (!found.has(key)) this.rows.delete(key);
   }

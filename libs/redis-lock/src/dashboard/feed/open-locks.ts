@@ -17,7 +17,8 @@ export interface OpenLocksDeps {
 /** Tracks the locks whose details a page shows, and refreshes one of them at a time. */
 export class OpenLocks {
   private readonly viewers = new Map<string, number>();
-  private readonly byKey = new Map<string, OpenLock>();
+  /** A lock is undefined if every attempt to read it has failed. */
+  private readonly byKey = new Map<string, OpenLock | undefined>();
 
   constructor(private readonly deps: OpenLocksDeps) {}
 
@@ -42,9 +43,9 @@ export class OpenLocks {
     this.byKey.delete(key);
   }
 
-  /** Inspects the lock that was refreshed least recently. */
+  /** Inspects a lock that has just been opened, or else the one that was refreshed least recently. */
   async refreshNext(): Promise<void> {
-    const [next] = this.keys;
+    const next = this.keys.find((key) => !this.byKey.has(key)) ?? this.keys[0];
     const count = next === undefined ? undefined : this.viewers.get(next);
     if (next === undefined || count === undefined) return;
     this.viewers.delete(next);
@@ -52,7 +53,7 @@ export class OpenLocks {
     const lock = await this.deps.client.inspect(next).catch(() => undefined);
     const before = this.byKey.get(next);
     const open = lock ? this.toOpenLock(lock, before) : before && { ...before, isStale: true };
-    if (open && this.viewers.has(next)) this.byKey.set(next, open);
+    if (this.viewers.has(next)) this.byKey.set(next, open);
   }
 
   /** The members in the Redis queue, then the callers that wait behind a holder in their own process. */

@@ -113,8 +113,12 @@ export class ReportCollector {
 
   /** The latest report of each live process. */
   get reports(): Report[] {
-    const all = [...this.byProcess.values()].filter(({ at }) => Date.now() - at < this.expiryMs);
-    return all.map(({ report }) => report);
+    return [...this.byProcess.values()].map(({ report }) => report).filter(({ id }) => this.isReporting(id));
+  }
+
+  /** Whether a process is live and reports, so that all of its callers are known. */
+  isReporting(id: string): boolean {
+    return Date.now() - (this.byProcess.get(id)?.at ?? -Infinity) < this.expiryMs;
   }
 
   /** Every process's point that starts at this time, including processes that are gone. */
@@ -169,7 +173,11 @@ function groupWaitsByKey(reports: readonly Report[]): Map<string, Map<string, Wa
  */
 function isValidReport(report: Report): boolean {
   try {
-    JSON.stringify([toProcessRows([], [report]), mergeTaskRows(new Map(), [report]), mergeHotKeys(report.hotKeys)]);
+    JSON.stringify([
+      toProcessRows(new Map(), [report]),
+      mergeTaskRows(new Map(), [report]),
+      mergeHotKeys(report.hotKeys),
+    ]);
     sumByTemplate(report.points);
     if (!report.tasks.every(({ key }) => key.startsWith(TASK_PREFIX))) return false;
     return Object.values(report.events).every((events) => events.every(({ at }) => typeof at === 'number'));
