@@ -93,7 +93,7 @@ describeWithRedis('The accessibility of the dashboard', () => {
     test('is in Chinese if the browser prefers it or the user selects it', async () => {
       const url = await start();
       const chinese = await openLocks(browser, url, { locale: 'zh-CN' });
-      await chinese.getByRole('heading', { name: '2 把锁被持有 · 1 个调用者在等待' }).waitFor();
+      await chinese.getByRole('heading', { name: '2 把锁被持有 · 至少 1 个调用者在等待' }).waitFor();
       expect(await chinese.locator('html').getAttribute('lang')).toBe('zh-Hans');
       const page = await openLocks(browser, url);
       await page.getByRole('combobox', { name: 'Language' }).selectOption('简体中文');
@@ -183,7 +183,7 @@ describeWithRedis('The accessibility of the dashboard', () => {
             - option "Dark""
       `);
       expect(await page.getByRole('table').ariaSnapshot()).toMatch(
-        /columnheader "Lock".*columnheader "Waiting".*rowheader "order:7 order:<>".*cell "⚠ 1/s,
+        /columnheader "Lock".*columnheader "Waiting".*rowheader "order:7 order:<>".*cell "⚠ ≥1/s,
       );
     });
   });

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { Locator, Page } from 'playwright-core';
+import type { Locator, Page, Request } from 'playwright-core';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import type { TestServer } from '../nest/support/test-server.js';
 import { rejection } from '../support/outcomes.js';
@@ -27,7 +27,7 @@ describeWithRedis('The page of one lock', () => {
       await page.getByRole('rowheader').getByRole('link', { name: 'order:7' }).click();
       await page.getByRole('heading', { level: 1, name: 'order:7' }).waitFor();
       expect(await textOf(page.locator('.verdict', { hasText: '1 caller' }))).toBe(
-        'Held by web-2 (pid 411) for 4 minutes. 1 caller is waiting for it.',
+        'Held by web-2 (pid 411) for 4 minutes. At least 1 caller is waiting for it.',
       );
       expect(await textOf(table(page, 'Holders'))).toMatch(/^web-2 \(pid 411\) 4m .*since .* Release…$/);
       expect(await textOf(table(page, 'Queue'))).toMatch(new RegExp(`^1 .*\\(pid ${process.pid}\\) .* Remove…$`));
@@ -139,6 +139,25 @@ describeWithRedis('The page of one lock', () => {
       const alert = page.getByRole('dialog').getByRole('alert').filter({ hasText: /./ });
       expect(await textOf(alert)).toBe('That didn’t work: You may not do that.');
       expect(await browser.takeProblems()).toEqual([expect.stringContaining('status of 403')]);
+    });
+
+    test('aborts a request that hangs when the user cancels, and says that the outcome is unknown', async () => {
+      const { url } = await start();
+      await lockOnHost(fixture, 'order:7');
+      const page = await openLocks(browser, url + ORDER);
+      await page.route('**/locks?', () => {});
+      await page.getByRole('button', { name: 'Release the lock of' }).click();
+      const dialog = page.getByRole('dialog');
+      const isPost = (request: Request): boolean => request.method() === 'POST';
+      await Promise.all([
+        page.waitForRequest(isPost),
+        dialog.getByRole('button', { name: 'Release the lock' }).click(),
+      ]);
+      await Promise.all([
+        page.waitForEvent('requestfailed', isPost),
+        dialog.getByRole('button', { name: 'Cancel' }).click(),
+      ]);
+      expect(await textOf(page.locator('.outcome', { hasText: /./ }))).toMatch(/^The outcome is unknown.*try again\.$/);
     });
 
     test('has no buttons if it is read-only', async () => {

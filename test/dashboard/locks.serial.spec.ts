@@ -4,6 +4,7 @@ import { describeWithRedis } from '../support/redis.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, rowOf, textOf, untilCount } from './support/locks-page.js';
+import { PageStream } from './support/page-stream.js';
 
 /** Names that would alter the page if it treated them as markup, and the text around them if it didn't escape them. */
 const EVIL = {
@@ -24,15 +25,17 @@ describeWithRedis('The list of locks', () => {
       await lockOnHost(fixture, 'order:7', { heldMs: 240_000 });
       const calm = await fixture.lockElsewhere('report');
       const page = await openLocks(browser, `${url}/locks`);
-      await page.getByRole('heading', { level: 1, name: '2 locks held · 0 callers waiting' }).waitFor();
+      await page.getByRole('heading', { level: 1, name: '2 locks held · no caller queued' }).waitFor();
       expect(await textOf(page.locator('.verdict:not(.trouble)'))).toBe('No long waits.');
       const waiting = locks.run('order:7', () => 'done', { wait: '1m' });
       const verdict = await textOf(page.locator('.verdict.trouble'));
-      expect(verdict).toBe('⚠ order:7 has been held for 4 minutes by web-2 (pid 411), and 1 caller is waiting for it.');
+      expect(verdict).toBe(
+        '⚠ order:7 has been held for 4 minutes by web-2 (pid 411), and at least 1 caller is waiting for it.',
+      );
       expect(await page.title()).toBe('(1) Locks');
-      expect(await textOf(rowOf(page, 'order:7'))).toMatch(/^order:7 order:<> ⚠ 1 .* web-2 \(pid 411\) for 4m/);
+      expect(await textOf(rowOf(page, 'order:7'))).toMatch(/^order:7 order:<> ⚠ ≥1 .* web-2 \(pid 411\) for 4m/);
       await calm.release();
-      await page.getByRole('heading', { name: '1 lock held · 1 caller waiting' }).waitFor();
+      await page.getByRole('heading', { name: '1 lock held · at least 1 caller waiting' }).waitFor();
       await locks.forceRelease('order:7');
       expect(await waiting).toBe('done');
       expect(await textOf(page.locator('.nothing'))).toBe('Nobody holds a lock right now.');
@@ -48,18 +51,22 @@ describeWithRedis('The list of locks', () => {
       expect(await leaseOf('order:8')).toBe('just granted');
     });
 
-    test('is filtered by key, template and host, and keeps the filter in its URL', async () => {
+    test('is filtered by key, template and process, and keeps the filter in its URL', async () => {
       const { url } = await fixture.server({ imports: [dashboard()] });
       await lockOnHost(fixture, 'order:7');
-      await lockOnHost(fixture, 'order:8', { host: 'batch-1' });
+      await lockOnHost(fixture, 'order:8', { host: 'batch-1', pid: 5150 });
+      await lockOnHost(fixture, 'cart:7:checkout');
       await lockOnHost(fixture, 'report', { host: 'batch-1' });
       const page = await openLocks(browser, `${url}/locks`);
       const keys = page.getByRole('rowheader').getByRole('link');
-      await untilCount(keys, 3);
-      const filter = page.getByRole('searchbox', { name: 'Filter by key, template or host' });
+      await untilCount(keys, 4);
+      const filter = page.getByRole('searchbox', { name: 'Filter by key, template or process' });
       const found: [string, string[]][] = [
         ['ORDER:<', ['order:7', 'order:8']],
+        ['cart:<>:checkout', ['cart:7:checkout']],
         ['batch', ['order:8', 'report']],
+        ['5150', ['order:8']],
+        ['web-2 (pid 411)', ['cart:7:checkout', 'order:7']],
         [' report ', ['report']],
       ];
       for (const [words, expected] of found) {
@@ -71,9 +78,38 @@ describeWithRedis('The list of locks', () => {
       await untilCount(keys, 1);
       expect(await filter.inputValue()).toBe(' report ');
       await filter.fill('nothing like it');
-      expect(await textOf(page.locator('.nothing'))).toBe('No lock matches the filter.');
+      expect(await textOf(page.locator('.nothing', { hasText: 'No ' }))).toBe('No lock matches the filter.');
       await filter.press('Escape');
-      await untilCount(keys, 3);
+      await untilCount(keys, 4);
+    });
+
+    test('finds a lock by its exact key, although it is not among those listed', async () => {
+      const { url } = await fixture.server({ imports: [dashboard()] });
+      const keys = Array.from({ length: 1_001 }, (_, n) => `order:${n}:paid`);
+      await Promise.all(keys.map(async (key) => lockOnHost(fixture, key)));
+      const page = await openLocks(browser, `${url}/locks`);
+      const stream = await PageStream.open(`${url}/locks?stream`);
+      fixture.closeLater(() => stream.close());
+      await stream.until('the scan has ended', ({ locks }) => locks?.more);
+      const listed = new Set(stream.frames.flatMap(({ locks }) => locks?.changed.map(({ key }) => key) ?? []));
+      const unlisted = keys.find((key) => !listed.has(key)) ?? '';
+      await page.getByRole('searchbox').fill(unlisted);
+      expect(await textOf(rowOf(page, unlisted))).toMatch(/^order:\d+:paid order:<> 0 web-2/);
+      await page.getByRole('searchbox').fill('order:none');
+      await page.getByText('No listed lock matches the filter').waitFor();
+    });
+
+    test.each([
+      ['en', 1280],
+      ['zh-CN', 360],
+    ])('shows all of a process ID after a long host name, in %s at %i px', async (locale, width) => {
+      const { url } = await fixture.server({ imports: [dashboard()] });
+      await lockOnHost(fixture, 'order:7', { host: 'checkout-service-7d9f8b6c5d-x2x7k', pid: 4_194_303 });
+      const page = await openLocks(browser, `${url}/locks`, { locale, viewport: { width, height: 740 } });
+      const cell = rowOf(page, 'order:7').getByRole('cell').nth(1);
+      await textOf(cell);
+      const [outer, inner] = [await cell.boundingBox(), await cell.getByText(/^\W*pid 4194303\W$/).boundingBox()];
+      expect(inner!.x + inner!.width).toBeLessThanOrEqual(outer!.x + outer!.width);
     });
 
     test('shows a hundred rows, and more on request', async () => {

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { Page } from 'playwright-core';
 import { NestFixture } from '../nest/support/nest-fixture.js';
+import { dailyTask } from '../support/daily-task.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
@@ -19,7 +20,7 @@ describeWithRedisServer('While Redis is down, the dashboard page', () => {
     async function start() {
       const redis = await fixture.ownRedis();
       const server = await fixture.server({
-        imports: [dashboard()],
+        imports: [dashboard({ actions: true, taskActions: true })],
         lock: { connection: redis.url, commandTimeout: '1s' },
       });
       return { redis, locks: server.locks, url: `${server.url}/locks` };
@@ -36,6 +37,27 @@ describeWithRedisServer('While Redis is down, the dashboard page', () => {
       expect(text).not.toMatch(CLAIMS);
       await page.evaluate(`location.hash = '#/lock/order%3A7'`);
       await page.getByText('its holders and waiters are unknown').waitFor();
+    });
+
+    test.each([
+      ['lock', '#/lock/order%3A7', 'Release the lock'],
+      ['task', '#/tasks', 'Pause'],
+    ])('says that the outcome of an action on a %s is unknown', async (kind, hash, name) => {
+      const { redis, locks, url } = await start();
+      await locks.acquire('order:7', { ttl: '10m' });
+      await locks.runTask(dailyTask(fixture, locks, 'report').name);
+      const page = await openLocks(browser, url + hash);
+      await page.getByRole('button', { name }).click();
+      redis.pause();
+      try {
+        await page.getByRole('dialog').getByRole('button', { name }).click();
+        expect(await textOf(page.locator('.outcome', { hasText: /./ }))).toContain(
+          `The outcome is unknown: the action may still take effect. Check the ${kind} before you try again. (`,
+        );
+      } finally {
+        redis.resume();
+      }
+      expect(await browser.takeProblems()).toEqual([expect.stringContaining('status of 503')]);
     });
 
     test('stops showing stale data as current, in every view, until Redis is back', async () => {

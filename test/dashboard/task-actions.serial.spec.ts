@@ -3,6 +3,7 @@ import { NestFixture } from '../nest/support/nest-fixture.js';
 import { dailyTask } from '../support/daily-task.js';
 import { rejection } from '../support/outcomes.js';
 import { describeWithRedis } from '../support/redis.js';
+import { waitFor } from '../support/wait-for.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, rowOf, textOf, untilCount } from './support/locks-page.js';
@@ -81,6 +82,39 @@ describeWithRedis('An operator on call', () => {
       await dialog.getByRole('button', { name: 'Resume the task' }).click();
       await rowOf(page, 'cleanup').getByText('Resumed by ann').waitFor();
       expect(await pause()).toBeUndefined();
+    });
+
+    test('is no longer told of an action once somebody else has undone or repeated it', async () => {
+      const { url, locks } = await start();
+      const page = await openLocks(browser, `${url}#/tasks`);
+      const outcome = rowOf(page, 'cleanup').locator('.outcome', { hasText: /./ });
+      const steps = [
+        ['Run', /^The run was started/, async () => locks.runTask('cleanup')],
+        ['Pause', /^The task was paused/, async () => locks.resumeTask('cleanup')],
+        ['Resume', /^The task was resumed/, async () => locks.pauseTask('cleanup')],
+      ] as const;
+      for (const [action, words, elsewhere] of steps) {
+        if (action === 'Resume') await locks.pauseTask('cleanup');
+        await page.getByRole('button', { name: `${action} cleanup` }).click();
+        await page.getByRole('button', { name: `${action} the task` }).click();
+        expect(await textOf(outcome)).toMatch(words);
+        await waitFor(async () => !(await fixture.isLocked('scheduler:cleanup')));
+        await elsewhere();
+        await untilCount(outcome, 0);
+      }
+    });
+
+    test("finds a task's runs behind its name, with no English on the Chinese page", async () => {
+      const { url, locks } = await fixture.server({ imports: [dashboard({ taskActions: true })] });
+      const guarded = locks.guard('poll', () => undefined, { every: '1h' });
+      await guarded();
+      const page = await openLocks(browser, `${url}/locks#/tasks`, { locale: 'zh-CN' });
+      await page.getByRole('link', { name: 'poll' }).click();
+      await page.getByRole('heading', { level: 1, name: 'scheduler:poll' }).waitFor();
+      await page.getByRole('button', { name: '暂停 poll' }).click();
+      await page.getByRole('button', { name: '暂停任务' }).click();
+      const row = await textOf(rowOf(page, 'poll').filter({ hasText: '任务已暂停' }));
+      expect(row).toMatch(/每 3600000 毫秒.* 由 \S+ 上的锁仪表盘 于 .*完成，用时/);
     });
 
     test('sees overdue and hung tasks on the front page, and is warned before releasing one', async () => {

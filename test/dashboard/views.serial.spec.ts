@@ -15,6 +15,13 @@ import { lockOnHost, openLocks, rowOf, textOf, untilCount } from './support/lock
 const HERE = `(pid ${process.pid})`;
 const DAY = 86_400_000;
 
+/** Whether a chart has any pixel that isn't grey, as its axes and its grid are. */
+const HAS_COLOUR = `((chart) => {
+  const canvas = document.querySelectorAll('canvas')[chart];
+  const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
+  return data.some((red, at) => at % 4 === 0 && data[at + 3] > 200 && Math.abs(red - data[at + 2]) > 80);
+})`;
+
 describeWithRedis('The dashboard', () => {
   const fixture = NestFixture.use();
 
@@ -47,6 +54,8 @@ describeWithRedis('The dashboard', () => {
       await page.getByRole('combobox', { name: 'Template' }).selectOption('order:<>');
       await expect(page.getByRole('combobox', { name: 'Template' }).inputValue()).resolves.toBe('order:<>');
       expect(await picture()).not.toBe(before);
+      // This template has a single sample, through which no line can be drawn.
+      for (const chart of [1, 2]) expect(await page.evaluate(`${HAS_COLOUR}(${chart})`)).toBe(true);
     });
 
     describeWithRedisServer('on a private Redis', () => {

@@ -1,7 +1,7 @@
 import { render } from 'lit-html';
 import { Connection } from './data/connection.js';
 import { PageState } from './data/page-state.js';
-import { hrefOfFilter, readRoute } from './data/route.js';
+import { hrefOfFilter, keyToLookUp, readRoute } from './data/route.js';
 import { initLanguage } from './texts/index.js';
 import { app, title } from './views/app.js';
 import { PlotElement } from './views/plot.js';
@@ -41,13 +41,18 @@ function filterBy(filter: string): void {
   draw();
 }
 
+function listen(): void {
+  const key = keyToLookUp(route);
+  // Otherwise a user who returns to a lock would see its former holder.
+  if (state.open?.key !== key) state.open = undefined;
+  connection.listen(key);
+}
+
 function navigate(): void {
   // An open dialog belongs to the previous view.
   document.querySelector('dialog')?.close();
   route = readRoute(location.hash);
-  // Otherwise a user who returns to a lock would see its former holder.
-  if (state.open?.key !== route.key) state.open = undefined;
-  connection.listen(route.key);
+  listen();
   draw();
   document.querySelector('main')?.focus({ preventScroll: true });
   // The history entry stores the scroll position; see the `scrollend` listener below.
@@ -77,11 +82,13 @@ addEventListener('keydown', onKeydown);
 addEventListener('scrollend', () => history.replaceState({ scroll: scrollY }, ''));
 // Ages and leases change without a new frame. One timer updates all of them.
 setInterval(() => {
+  // A new filter is looked up here, and not at each keystroke.
+  listen();
   connection.check();
   // Nothing is drawn in a hidden tab, but its title may bring the user back.
   if (document.hidden) document.title = title({ state, now: state.now });
   else redrawTimer ??= setTimeout(() => requestAnimationFrame(draw));
 }, 1_000);
-connection.listen(route.key);
+listen();
 // Drawn in a separate task, since this one has already spent time loading the number and time formats.
 setTimeout(draw);

@@ -1,4 +1,5 @@
 import type { Frame } from '../../src/dashboard/frames.js';
+import { StreamTurns } from './stream-turns.js';
 
 /**
  * The server sends a frame every 5 s, so after this long the connection is dead, even if the browser hasn't noticed.
@@ -8,6 +9,8 @@ const FIRST_RETRY_MS = 1_000;
 const MAX_RETRY_MS = 10_000;
 /** How long a hidden page stays connected. */
 const HIDDEN_TIMEOUT_MS = 60_000;
+/** How long a visible page leaves its connection to other tabs. */
+const NEXT_TURN_MS = 3_000;
 
 /** The event stream from the server. It reconnects after an error, a silent connection or a laptop's sleep. */
 export class Connection {
@@ -15,9 +18,12 @@ export class Connection {
   lostSince: number | undefined;
   /** Whether what the page shows is up to date. */
   isLive = true;
+  /** Whether a server has answered the last attempt, but not with a stream. */
+  isRefused = false;
 
+  readonly #turns = new StreamTurns(() => this.#onTurnEnded());
   #source: EventSource | undefined;
-  #query = '?stream';
+  #query = '';
   #lastFrameAt = Date.now();
   /** The time of the last frame or connection attempt. */
   #quietSince = Date.now();
@@ -33,7 +39,7 @@ export class Connection {
   /** Streams all locks, and the details of one of them if there is a key. */
   listen(key: string | undefined): void {
     const query = key === undefined ? '?stream' : `?stream&lock=${encodeURIComponent(key.toWellFormed())}`;
-    if (this.#source && query === this.#query) return;
+    if (query === this.#query) return;
     this.#query = query;
     this.#open();
   }
@@ -50,6 +56,7 @@ export class Connection {
     this.#source?.close();
     this.#retryAt = Infinity;
     this.#quietSince = Date.now();
+    this.#turns.begin();
     const source = new EventSource(this.#query);
     this.#source = source;
     let hasBegun = false;
@@ -63,6 +70,8 @@ export class Connection {
     };
     source.onerror = () => {
       if (source !== this.#source) return;
+      // After a network error, the browser would try again by itself.
+      this.isRefused = source.readyState === EventSource.CLOSED;
       // The server ends every stream after some minutes to run its guards again. That's only a loss if the next one
       // fails.
       if (hasBegun) this.#openLater();
@@ -71,10 +80,19 @@ export class Connection {
   }
 
   #openLater(): void {
+    this.#closeFor(this.#retryIn);
+    this.#retryIn = Math.min(2 * this.#retryIn, MAX_RETRY_MS);
+  }
+
+  #closeFor(ms: number): void {
     this.#source?.close();
     this.#source = undefined;
-    this.#retryAt = Date.now() + this.#retryIn;
-    this.#retryIn = Math.min(2 * this.#retryIn, MAX_RETRY_MS);
+    this.#retryAt = Date.now() + ms;
+  }
+
+  #onTurnEnded(): void {
+    if (document.hidden) this.#pause();
+    else if (this.#source) this.#closeFor(NEXT_TURN_MS);
   }
 
   #onLost(): void {
@@ -85,9 +103,7 @@ export class Connection {
   }
 
   #pause(): void {
-    this.#source?.close();
-    this.#source = undefined;
-    this.#retryAt = Infinity;
+    this.#closeFor(Infinity);
     this.isLive = false;
   }
 

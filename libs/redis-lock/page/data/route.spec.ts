@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { hrefOf, hrefOfFilter, hrefOfLock, readRoute } from './route.js';
+import { hrefOf, hrefOfFilter, hrefOfLock, keyToLookUp, readRoute } from './route.js';
 
 describe('route', () => {
   test.each(['order:7', 'a/b?c=d#e%20%zz&f', '订单:7', 'new\nline', '?filter=x'])(
@@ -23,6 +23,16 @@ describe('route', () => {
 
   test.each(['', '#', '#/nowhere', '#/lock/', 'lock'])('shows the locks for %j', (hash) => {
     expect(readRoute(hash)).toEqual({ view: 'locks', filter: '' });
+  });
+
+  test.each([
+    ['#/lock/order%3A7', 'order:7'],
+    ['#/?filter=%20order%3A7', 'order:7'],
+    ['#/', undefined],
+    ['#/tasks?filter=report', undefined],
+    [hrefOfFilter('订'.repeat(342)), undefined],
+  ])('looks up a lock, or a filter that can be a key (%#)', (hash, key) => {
+    expect(keyToLookUp(readRoute(hash))).toBe(key);
   });
 
   test('accepts a hand-typed key that is not URL-encoded', () => {

@@ -26,6 +26,16 @@ export function readRoute(hash: string): Route {
   return { view: VIEWS.has(view) ? (view as View) : 'locks', filter };
 }
 
+/** The longest key, in bytes of UTF-8. */
+const MAX_KEY_BYTES = 1_024;
+
+/** The key that the server is to look up: the open lock, or a filter, which may be the key of an unlisted lock. */
+export function keyToLookUp({ view, key, filter }: Route): string | undefined {
+  if (view !== 'locks') return key;
+  const wanted = filter.trim().toWellFormed();
+  return wanted === '' || new TextEncoder().encode(wanted).length > MAX_KEY_BYTES ? undefined : wanted;
+}
+
 function decode(text: string): string {
   try {
     return decodeURIComponent(text);

@@ -1,5 +1,4 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
-import type { Connection } from '../data/connection.js';
 import type { PageState } from '../data/page-state.js';
 import { hrefOf, type View } from '../data/route.js';
 import { isFailing } from '../data/tasks.js';
@@ -39,7 +38,7 @@ export function app(ui: Ui): TemplateResult {
       ${state.setup && text.about(state.setup.instance, state.setup.prefix, state.setup.version)}
     </footer>
     <div class="banners">
-      ${connectionBanner(connection)}
+      ${connectionBanner(ui)}
       <div role="status">${state.listing === 'failed' ? nothing : problems(state)}</div>
     </div>
     ${dialogView(now, redraw)}
@@ -77,17 +76,19 @@ function preferences(redraw: () => void): TemplateResult {
 }
 
 /** The containers always exist, because a screen reader announces only changes inside them. */
-function connectionBanner({ lostSince }: Connection): TemplateResult {
+function connectionBanner(ui: Ui): TemplateResult {
+  const { lostSince } = ui.connection;
   return html`<div role="alert">
-    ${
-      lostSince === undefined
-        ? nothing
-        : html`<p class="banner">
-            <strong>${text.lost(time(lostSince))}</strong> ${text.lostHint}
-            <button type="button" @click=${() => location.reload()}>${text.reload}</button>
-          </p>`
-    }
+    ${lostSince === undefined ? nothing : html`<p class="banner">${lossText(ui, lostSince)}</p>`}
   </div>`;
+}
+
+function lossText({ state, connection }: Ui, since: number): TemplateResult {
+  const lost = html`<strong>${text.lost(time(since))}</strong>`;
+  if (!state.setup?.isCommand)
+    return html`${lost} ${text.lostHint}
+      <button type="button" @click=${() => location.reload()}>${text.reload}</button>`;
+  return html`${connection.isRefused ? html`<strong>${text.moved}</strong>` : lost} ${text.movedHint}`;
 }
 
 function problems({ problems: all, deaf }: PageState): TemplateResult | typeof nothing {

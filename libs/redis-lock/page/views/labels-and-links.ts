@@ -1,4 +1,5 @@
 import { html, type TemplateResult } from 'lit-html';
+import { DASHBOARD_ON } from '../../src/dashboard/actions.js';
 import type { LockMember } from '../../src/shared/lock-members.js';
 import { printable } from '../../src/shared/printable.js';
 import { hrefOfLock } from '../data/route.js';
@@ -10,9 +11,19 @@ import { text } from '../texts/index.js';
  */
 export const untrusted = (words: string): TemplateResult => html`<bdi>${printable(words)}</bdi>`;
 
+type Process = Partial<Pick<LockMember, 'host' | 'pid' | 'member'>>;
+
+/** The name of a process, in two parts: its host, and its ID if that's known. */
+export function processParts({ host, pid, member }: Process): [host: string, pid: string] {
+  return [printable(host ?? member ?? text.somebody), pid === undefined ? '' : printable(text.pid(pid))];
+}
+
 /** The name of a process, as plain text. */
-export function processName({ host, pid, member }: Partial<Pick<LockMember, 'host' | 'pid' | 'member'>>): string {
-  return printable(text.process(host ?? member ?? text.somebody, pid));
+export const processName = (process: Process): string => processParts(process).join('');
+
+/** Who has taken an action, as plain text. */
+export function actorName(by: string): string {
+  return printable(by.startsWith(DASHBOARD_ON) ? text.dashboardOn(by.slice(DASHBOARD_ON.length)) : by);
 }
 
 export const keyLink = (key: string): TemplateResult =>

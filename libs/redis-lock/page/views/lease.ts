@@ -3,13 +3,16 @@ import type { Holder, LockRow } from '../../src/dashboard/frames.js';
 import { age, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 
-/** The remaining lease, as a bar and as text. An unconfirmed grant doesn't have its full lease yet. */
+/**
+ * The remaining lease, as a bar and as text. An unconfirmed grant doesn't have its full lease yet. A lease that has run
+ * out since it was read may have been renewed.
+ */
 export function leaseLeft({ until, lease, confirmed }: Holder, now: number): TemplateResult {
   const left = confirmed ? Math.max(0, until - now) : lease;
   return html`
     <progress max="1" .value=${lease > 0 ? Math.min(1, left / lease) : 0} aria-label=${text.columns.lease}></progress>
     <span class="second" title=${confirmed ? '' : text.unconfirmedLong}>
-      ${confirmed ? (left === 0 ? text.expired : age(left)) : text.unconfirmed}
+      ${confirmed ? (left === 0 ? text.unknown : age(left)) : text.unconfirmed}
     </span>
   `;
 }

@@ -4,7 +4,7 @@ import { heldFor, hasLongWaits, waitedFor } from '../data/long-waits.js';
 import { age, count } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { leaseOf } from './lease.js';
-import { untrusted, keyLink, processName } from './labels-and-links.js';
+import { untrusted, keyLink, processName, processParts } from './labels-and-links.js';
 
 /** A row of the list of locks. Each cell has two lines, so that no row changes its height. */
 export function lockRow(row: LockRow, now: number): TemplateResult {
@@ -28,7 +28,9 @@ export function lockRow(row: LockRow, now: number): TemplateResult {
 function waiting(row: LockRow, trouble: boolean, now: number): TemplateResult {
   if (row.waiting === 0) return html`<span class="muted">0</span>`;
   return html`
-    <strong title=${trouble ? text.longWaits : ''}>${trouble ? '⚠ ' : ''}${count(row.waiting)}</strong>
+    <strong title=${trouble ? text.longWaits : ''}
+      >${trouble ? '⚠ ' : ''}${row.mayHaveMore ? '≥' : ''}${count(row.waiting)}</strong
+    >
     <span class="second">${age(waitedFor(row, now))}</span>
   `;
 }
@@ -36,10 +38,10 @@ function waiting(row: LockRow, trouble: boolean, now: number): TemplateResult {
 function holder(row: LockRow, now: number): TemplateResult {
   const [first] = row.holders;
   if (!first) return html`<span class="muted">${text.nobody}</span>`;
-  const name = processName(first);
+  const [host, pid] = processParts(first);
   return html`
-    <span class="names" title=${name}>
-      <bdi class="line">${name}</bdi> ${row.held > 1 ? `+${count(row.held - 1)}` : undefined}
+    <span class="names" title=${processName(first)}>
+      <bdi class="line">${host}</bdi><span class="pid">${pid}${row.held > 1 ? ` +${count(row.held - 1)}` : ''}</span>
     </span>
     <span class="second">${text.forTime(age(heldFor(row, now)))}</span>
   `;

@@ -8,6 +8,7 @@ import { share } from './lock-row.js';
 import { untrusted, placeholder, processName } from './labels-and-links.js';
 import { outcomeFor } from './dialog.js';
 import { confirmRelease } from './release-dialog.js';
+import { taskTable } from './tasks.js';
 import { timeline } from './timeline.js';
 import { table, type Column } from './table.js';
 import type { Ui } from './ui.js';
@@ -20,14 +21,21 @@ export function lockView(ui: Ui, key: string): TemplateResult {
   const last: LockRow | undefined = open ?? state.locks.get(key);
   const isUnknown = !connection.isLive || (open ? open.isStale : state.listing === 'failed');
   const row = isUnknown ? undefined : last;
+  const task = state.tasks.get(key);
   return html`
     <h1 class="key">${untrusted(key)}</h1>
     <p class="muted">${row ? about(row) : undefined}</p>
     <p class="verdict ${row && hasLongWaits(row, now) ? 'trouble' : ''}">
       ${row ? statusText(row, now) : isUnknown ? text.unknownLock : text.loading}
     </p>
-    <p class="outcome" role="status">${outcomeFor('lock', key)}</p>
+    <p class="outcome" role="status">${outcomeFor('lock', key, state)}</p>
     ${row && row.holders.length > 0 ? holders(ui, row) : nothing}
+    ${
+      task
+        ? html`<h2 id="tasks">${text.task}</h2>
+            ${taskTable([task], ui)}`
+        : nothing
+    }
     ${
       open
         ? html`<div class="columns">
@@ -49,11 +57,11 @@ function about(row: LockRow): TemplateResult {
 
 function statusText(row: LockRow, now: number): string {
   const [first] = row.holders;
-  if (row.restsUntil !== undefined) return `${text.cooldownLong(time(row.restsUntil))} ${text.waitFor(row.waiting)}`;
-  if (row.handedOff) return `${text.handedOffLong} ${text.waitFor(row.waiting)}`;
-  if (!first) return row.waiting > 0 ? `${text.free} ${text.waitFor(row.waiting)}` : text.free;
+  if (row.restsUntil !== undefined) return `${text.cooldownLong(time(row.restsUntil))} ${text.waitFor(row)}`;
+  if (row.handedOff) return `${text.handedOffLong} ${text.waitFor(row)}`;
+  if (!first) return row.waiting > 0 ? `${text.free} ${text.waitFor(row)}` : text.free;
   const held = row.held === 1 ? text.heldBy(processName(first), heldFor(row, now)) : text.heldByMany(row.held);
-  return `${held} ${text.waitFor(row.waiting)}`;
+  return `${held} ${text.waitFor(row)}`;
 }
 
 function holders({ state, now, redraw }: Ui, row: LockRow): TemplateResult {

@@ -2,11 +2,13 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { LockRow } from '../../src/dashboard/frames.js';
+import { fitsTemplate } from '../../src/dashboard/templates.js';
 import { heldFor, waitedFor } from '../data/long-waits.js';
+import { keyToLookUp } from '../data/route.js';
 import { text } from '../texts/index.js';
 import { filterBox } from './filter-box.js';
 import { lockRow } from './lock-row.js';
-import { placeholder } from './labels-and-links.js';
+import { placeholder, processName } from './labels-and-links.js';
 import { summary } from './summary.js';
 import { taskAlerts } from './task-alerts.js';
 import { knowsLocks, type Ui } from './ui.js';
@@ -25,12 +27,13 @@ let pointedAt = -Infinity;
 /** The list of locks, those with the most waiting callers first. */
 export function locksView(ui: Ui): TemplateResult {
   const { state, now } = ui;
-  const found = filtered([...state.locks.values()], ui.route.filter);
+  const known = knownLocks(ui);
+  const found = filtered(known, ui.route.filter);
   const rows = inOrder(found, now).slice(0, Math.min(rowLimit, order.length + ROWS_PER_FRAME));
   if (rows.length < Math.min(rowLimit, found.length)) requestAnimationFrame(ui.redraw);
   order = rows.map(({ key }) => key);
   return html`
-    ${summary(ui)} ${taskAlerts(state)} ${filterBox(ui, text.filter, found.length, state.locks.size)}
+    ${summary(ui)} ${taskAlerts(state)} ${filterBox(ui, text.filter, found.length, known.length)}
     <table
       class="locks ${state.listing === 'failed' ? 'stale' : ''}"
       role="table"
@@ -54,10 +57,24 @@ export function locksView(ui: Ui): TemplateResult {
         )}
       </tbody>
     </table>
-    ${knowsLocks(ui) && found.length === 0 ? placeholder(state.locks.size === 0 ? text.noLocks : text.noMatch) : nothing}
+    ${knowsLocks(ui) && found.length === 0 ? placeholder(whyEmpty(ui)) : nothing}
     ${found.length > rowLimit ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
     ${state.more ? html`<p class="muted">${text.moreLocks}</p>` : nothing}
   `;
+}
+
+/** The listed locks, and the one whose key is the filter, which the list may lack. */
+function knownLocks({ state: { locks, open }, route }: Ui): readonly LockRow[] {
+  const isLocked = open && !open.isStale && (open.held > 0 || open.restsUntil !== undefined || open.handedOff);
+  const isUnlisted = isLocked && open.key === keyToLookUp(route) && !locks.has(open.key);
+  return isUnlisted ? [open, ...locks.values()] : [...locks.values()];
+}
+
+function whyEmpty({ state, route }: Ui): string {
+  const key = keyToLookUp(route);
+  if (key !== undefined && state.open?.key !== key) return text.findingLocks;
+  if (state.locks.size === 0) return text.noLocks;
+  return state.more ? text.noListedMatch : text.noMatch;
 }
 
 function showMore(ui: Ui): void {
@@ -68,8 +85,11 @@ function showMore(ui: Ui): void {
 function filtered(rows: readonly LockRow[], filter: string): readonly LockRow[] {
   const wanted = filter.trim().toLowerCase();
   if (wanted === '') return rows;
-  const fits = (words: string | undefined) => words?.toLowerCase().includes(wanted);
-  return rows.filter((row) => fits(row.key) || fits(row.template) || row.holders.some(({ host }) => fits(host)));
+  return rows.filter(
+    ({ key, template, holders }) =>
+      [key, template, ...holders.map(processName)].some((words) => words.toLowerCase().includes(wanted)) ||
+      fitsTemplate(key.toLowerCase(), wanted),
+  );
 }
 
 function inOrder(rows: readonly LockRow[], now: number): readonly LockRow[] {

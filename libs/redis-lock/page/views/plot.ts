@@ -79,7 +79,7 @@ export class PlotElement extends HTMLElement {
             width: 1.75,
             // Dash patterns distinguish the lines for colour-blind users.
             dash: [[], [6, 4], [2, 3]][index],
-            points: { size: 4 },
+            points: { size: 5, fill: color(`line-${index + 1}`), filter: loneSamples },
             value: (_: uPlot, value: number | null) => (value === null ? '–' : format(value)),
           })),
         ],
@@ -101,6 +101,12 @@ export class PlotElement extends HTMLElement {
     });
     showLatest(plot);
   }
+}
+
+/** A line needs two samples, so one without a neighbour is drawn as a dot. */
+function loneSamples(plot: uPlot, series: number): number[] {
+  const hasValue = Array.from(plot.data[series] ?? [], (value) => value !== null);
+  return hasValue.flatMap((has, index) => (has && !hasValue[index - 1] && !hasValue[index + 1] ? [index] : []));
 }
 
 /** The legend shows the latest values, unless the pointer is over the plot. */

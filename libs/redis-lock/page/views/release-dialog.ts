@@ -18,8 +18,9 @@ export function confirmRelease({ key, member, holds }: Target, redraw: () => voi
   const words = text.release;
   const name = processName(member);
   const consequences = [...words.consequences, ...(key.startsWith('scheduler:') ? [words.ofTask] : [])];
-  const act = async (): Promise<string> => {
-    const { released, removed } = await release({ action: 'release', key, member: member.member, isWaiter: !holds });
+  const act = async (signal: AbortSignal): Promise<string> => {
+    const request = { action: 'release', key, member: member.member, isWaiter: !holds } as const;
+    const { released, removed } = await release(request, signal);
     const [taken] = released;
     if (taken) return taken.told ? words.notified(name) : words.notNotified(name);
     if (removed.length > 0) return words.removed(name);

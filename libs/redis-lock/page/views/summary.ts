@@ -12,17 +12,16 @@ export function summary({ state, connection, now }: Ui): TemplateResult {
   if (!setup || !connection.isLive || listing === 'failed')
     return html`<h1>${setup ? text.unknownLocks : text.loading}</h1>
       <p class="verdict">${setup ? text.unknownLocksLong : undefined}</p>`;
-  let held = 0;
-  let waiting = 0;
-  for (const row of locks.values()) {
-    if (row.held > 0) held++;
-    waiting += row.waiting;
-  }
-  const [worst, ...others] = findLongWaits(locks.values(), now);
+  const rows = [...locks.values()];
+  const held = rows.filter((row) => row.held > 0).length;
+  const waiting = rows.reduce((sum, row) => sum + row.waiting, 0);
+  // The locks that aren't listed have no more waiters than any listed one.
+  const mayHaveMore = rows.some((row) => row.mayHaveMore) || (more && rows.every((row) => row.waiting > 0));
+  const [worst, ...others] = findLongWaits(rows, now);
   const failing = [...tasks.values()].filter(isFailing).length;
   const isComplete = listing === 'complete';
   return html`
-    <h1>${isComplete ? text.summary(held, waiting, more) : text.findingLocks}</h1>
+    <h1>${isComplete ? text.summary(held, more, { waiting, mayHaveMore }) : text.findingLocks}</h1>
     <p class="verdict ${worst || failing > 0 ? 'trouble' : ''}">
       ${worst ? html`<span aria-hidden="true">⚠</span> ${keyLink(worst.key)}${reason(worst, now)}` : failing > 0 || !isComplete ? undefined : text.calm}
       ${others.length > 0 ? text.otherLongWaits(others.length) : undefined}
@@ -37,6 +36,6 @@ function reason(row: LockRow, now: number): TemplateResult | string {
   const held = heldFor(row, now);
   // A lock that changes holders isn't stuck, whoever holds it at the moment.
   const stuck = holder && row.held === 1 && held > waited / 2;
-  if (!stuck) return text.crowded(waited, row.waiting);
-  return text.stuck(held, processName(holder), row.waiting);
+  if (!stuck) return text.crowded(waited, row);
+  return text.stuck(held, processName(holder), row);
 }

@@ -1,6 +1,7 @@
 import { html, type TemplateResult } from 'lit-html';
 import type { TaskRow } from '../../src/dashboard/frames.js';
 import { controlTask } from '../data/actions.js';
+import type { PageState } from '../data/page-state.js';
 import { nameOf } from '../data/tasks.js';
 import { roughly, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
@@ -16,13 +17,24 @@ export function runConfirmation(row: TaskRow): Confirmation {
   const ticks = row.health.undoneTicks;
   let tick = row.health.tickToRerun;
   const options = new Map([[undefined, words.noTick], ...ticks.map((each) => [each, time(each)] as const)]);
-  const act = async (): Promise<string> => {
-    const { started } = await controlTask({ action: 'run', task, tick });
+  const act = async (signal: AbortSignal): Promise<string> => {
+    const { started } = await controlTask({ action: 'run', task, tick }, signal);
     if (!started) throw new Error(words.busy);
     return words.started(processName(started));
   };
   const details = () => choice(words.tick, options, tick, (chosen) => (tick = chosen));
-  return { kind: 'task', name: task, title, consequences, confirm, act, ...(ticks.length > 0 && { details }) };
+  // The first new run is this one.
+  const isOutdated = ({ tasks }: PageState): boolean => (tasks.get(row.key)?.runs[1]?.at ?? 0) > (row.runs[0]?.at ?? 0);
+  return {
+    kind: 'task',
+    name: task,
+    title,
+    consequences,
+    confirm,
+    act,
+    isOutdated,
+    ...(ticks.length > 0 && { details }),
+  };
 }
 
 export function pauseConfirmation(row: TaskRow): Confirmation {
@@ -31,22 +43,24 @@ export function pauseConfirmation(row: TaskRow): Confirmation {
   let until: string | undefined;
   const lengths = PAUSE_HOURS.map((hours) => [`${hours}h`, roughly(hours * 3_600_000)] as const);
   const options = new Map<string | undefined, string>([[undefined, words.untilResumed], ...lengths]);
-  const act = async (): Promise<string> => {
-    await controlTask({ action: 'pause', task, until });
+  const act = async (signal: AbortSignal): Promise<string> => {
+    await controlTask({ action: 'pause', task, until }, signal);
     return words.done;
   };
   const details = () => choice(words.length, options, until, (chosen) => (until = chosen));
-  return { kind: 'task', name: task, title, details, consequences, confirm, act };
+  const isOutdated = ({ tasks }: PageState): boolean => tasks.get(row.key)?.pause === undefined;
+  return { kind: 'task', name: task, title, details, consequences, confirm, act, isOutdated };
 }
 
 export function resumeConfirmation(row: TaskRow): Confirmation {
   const { title, consequences, confirm, done } = text.resume;
   const task = nameOf(row);
-  const act = async (): Promise<string> => {
-    await controlTask({ action: 'resume', task });
+  const act = async (signal: AbortSignal): Promise<string> => {
+    await controlTask({ action: 'resume', task }, signal);
     return done;
   };
-  return { kind: 'task', name: task, title, consequences, confirm, act };
+  const isOutdated = ({ tasks }: PageState): boolean => tasks.get(row.key)?.pause !== undefined;
+  return { kind: 'task', name: task, title, consequences, confirm, act, isOutdated };
 }
 
 function choice<Value>(

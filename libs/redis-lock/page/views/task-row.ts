@@ -8,7 +8,7 @@ import { isFailing, isNotable, nameOf } from '../data/tasks.js';
 import { age, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { openDialog, outcomeFor } from './dialog.js';
-import { untrusted, processName } from './labels-and-links.js';
+import { actorName, untrusted, processName } from './labels-and-links.js';
 import { pauseConfirmation, resumeConfirmation, runConfirmation } from './task-dialogs.js';
 import type { Ui } from './ui.js';
 
@@ -23,11 +23,12 @@ export function taskRow(row: TaskRow, ui: Ui): TemplateResult {
   return html`<tr role="row" class=${isFailing(row) ? 'trouble' : isNotable(row) ? 'paused' : ''}>
     <th scope="row" role="rowheader">
       <a class="key" href=${hrefOfLock(row.key)}>${untrusted(nameOf(row))}</a>
-      ${row.schedule ? note(untrusted(row.schedule)) : nothing}
+      ${row.schedule ? note(untrusted(scheduleText(row.schedule))) : nothing}
       ${ui.state.setup?.taskActions ? buttons(row, ui) : nothing}
     </th>
     ${cell(text.nextTick, next(row, now))} ${cell(text.lastRun, lastRun(row, now))}
-    ${cell(text.lastSuccess, success(row, now))} ${cell(text.skippedBy, skips(row))} ${cell(text.earlier, earlier(row))}
+    ${cell(text.lastSuccess, success(row, now))} ${cell(text.skippedBy, skips(row))}
+    ${cell(text.earlier, earlier(row, ui.route.view === 'lock'))}
   </tr>`;
 }
 
@@ -40,6 +41,12 @@ function cell(label: string, content: Content): TemplateResult {
 }
 
 const note = (content: unknown): TemplateResult => html`<span class="second">${content}</span>`;
+
+/** A cron expression has no words, but an interval does. */
+function scheduleText(schedule: string): string {
+  const ms = /^every (\d+) ms$/.exec(schedule)?.[1];
+  return ms === undefined ? schedule : text.every(ms);
+}
 
 function buttons(row: TaskRow, { state, redraw }: Ui): TemplateResult {
   const name = nameOf(row);
@@ -54,7 +61,7 @@ function buttons(row: TaskRow, { state, redraw }: Ui): TemplateResult {
   return html`<div class="action">
       ${button('run')} ${state.setup?.keepsTaskRecords ? button(row.pause ? 'resume' : 'pause') : nothing}
     </div>
-    <p class="outcome" role="status">${outcomeFor('task', name)}</p>`;
+    <p class="outcome" role="status">${outcomeFor('task', name, state)}</p>`;
 }
 
 function next({ pause, resumed, retry, nextTick, health }: TaskRow, now: number): Content {
@@ -65,7 +72,7 @@ function next({ pause, resumed, retry, nextTick, health }: TaskRow, now: number)
   if (nextTick === undefined && !retry && !resumed) return nothing;
   return html`${nextTick && time(nextTick)}${nextTick && nextTick > now ? note(text.inTime(age(nextTick - now))) : nothing}
   ${retry && note(text.retryAt(retry.attempt, time(retry.at)))}
-  ${resumed && note(text.resumedBy(printable(resumed.by), time(resumed.at)))}`;
+  ${resumed && note(text.resumedBy(actorName(resumed.by), time(resumed.at)))}`;
 }
 
 /** An earlier failure is shown too, while it's why the task is flagged. */
@@ -81,7 +88,7 @@ function runOf(run: RecordedRun, now: number): TemplateResult {
   const isLate = tick !== undefined && (by !== undefined || at - tick >= 1_000);
   const facts = [
     processName(run),
-    by !== undefined && printable(text.startedBy(by)),
+    by !== undefined && text.startedBy(actorName(by)),
     isLate && text.forTick(time(tick)),
   ];
   return html`${time(at)} · ${resultText(run, now)} ${errorOf(run)} ${note(facts.filter(Boolean).join(' · '))}`;
@@ -102,7 +109,7 @@ function skips({ skipped }: TaskRow): Content {
   )}`;
 }
 
-function earlier(row: TaskRow): Content {
+function earlier(row: TaskRow, isOpen: boolean): Content {
   const { runs: all, lastFailure } = row;
   const runs = all.slice(1);
   if (runs.length === 0) return nothing;
@@ -112,7 +119,7 @@ function earlier(row: TaskRow): Content {
       ${runs.map((run) => html`<li>${runOf(run, run.at)}</li>`)}
       ${older && html`<li><strong>${text.lastFailure}</strong> ${runOf(older, older.at)}</li>`}
     </ul>`;
-  return html`<details>
+  return html`<details ?open=${isOpen}>
     <summary>${text.earlierRuns(runs.length, runs.filter(({ failed }) => failed).length)}</summary>
     ${guard([row, text], list)}
   </details>`;
@@ -140,4 +147,4 @@ export const missedText = ({ count, tick }: NonNullable<TaskRow['missed']>): str
 
 export const pausedText = ({ until }: Pause): string => text.paused(until === undefined ? undefined : time(until));
 
-export const pausedBy = ({ by, since }: Pause): string => text.pausedBy(printable(by), time(since));
+export const pausedBy = ({ by, since }: Pause): string => text.pausedBy(actorName(by), time(since));

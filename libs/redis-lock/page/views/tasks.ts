@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
+import type { TaskRow } from '../../src/dashboard/frames.js';
 import { byUrgency, nameOf } from '../data/tasks.js';
 import { text } from '../texts/index.js';
 import { filterBox } from './filter-box.js';
@@ -23,25 +24,29 @@ export function tasksView(ui: Ui): TemplateResult {
   }
   const wanted = ui.route.filter.trim().toLowerCase();
   const found = byUrgency([...tasks.values()].filter((row) => nameOf(row).toLowerCase().includes(wanted)));
-  const columns = [text.task, text.nextTick, text.lastRun, text.lastSuccess, text.skippedBy, text.earlier];
   return html`${heading} ${noRecords} ${filterBox(ui, text.filterTasks, found.length, tasks.size)}
-    <table class="tasks" role="table" aria-labelledby="tasks">
-      <thead role="rowgroup">
-        <tr role="row">
-          ${columns.map((column) => html`<th scope="col" role="columnheader">${column}</th>`)}
-        </tr>
-      </thead>
-      <tbody role="rowgroup">
-        ${repeat(
-          found.slice(0, rowLimit),
-          ({ key }) => key,
-          (row) => taskRow(row, ui),
-        )}
-      </tbody>
-    </table>
-    ${found.length === 0 ? placeholder(text.noTaskMatch) : nothing}
-    ${found.length > rowLimit ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
-    ${setup.taskActions ? nothing : html`<p class="muted hint">${text.tasksReadOnly}</p>`}`;
+  ${taskTable(found.slice(0, rowLimit), ui)} ${found.length === 0 ? placeholder(text.noTaskMatch) : nothing}
+  ${found.length > rowLimit ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
+  ${setup.taskActions ? nothing : html`<p class="muted hint">${text.tasksReadOnly}</p>`}`;
+}
+
+/** A table of tasks, which is named by the element with the id `tasks`. */
+export function taskTable(rows: readonly TaskRow[], ui: Ui): TemplateResult {
+  const columns = [text.task, text.nextTick, text.lastRun, text.lastSuccess, text.skippedBy, text.earlier];
+  return html`<table class="tasks" role="table" aria-labelledby="tasks">
+    <thead role="rowgroup">
+      <tr role="row">
+        ${columns.map((column) => html`<th scope="col" role="columnheader">${column}</th>`)}
+      </tr>
+    </thead>
+    <tbody role="rowgroup">
+      ${repeat(
+        rows,
+        ({ key }) => key,
+        (row) => taskRow(row, ui),
+      )}
+    </tbody>
+  </table>`;
 }
 
 function showMore(ui: Ui): void {

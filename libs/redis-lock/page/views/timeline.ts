@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import type { LockEvent } from '../../src/dashboard/frames.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
-import { untrusted, placeholder, processName } from './labels-and-links.js';
+import { actorName, placeholder, processName } from './labels-and-links.js';
 
 const BAD: ReadonlySet<LockEvent['what']> = new Set(['renewalFailed', 'unknown', 'lost', 'forced', 'timedOut', 'busy']);
 
@@ -15,7 +15,7 @@ export function timeline(events: readonly LockEvent[]): TemplateResult {
         html`<li class=${BAD.has(event.what) ? 'bad' : ''}>
           <time>${time(event.at)}</time>
           <div>
-            ${text.events[event.what](event.ms)}${event.detail === undefined ? nothing : html`: ${untrusted(event.detail)}`}
+            ${text.events[event.what](event.ms)}${event.detail === undefined ? nothing : html`: <bdi>${actorName(event.detail)}</bdi>`}
             <span class="second">${facts(event)}</span>
           </div>
         </li>`,
