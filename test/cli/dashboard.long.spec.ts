@@ -102,6 +102,18 @@ describeWithRedisServer('The dashboard command', () => {
       expect(await textOf(page.locator('.outcome', { hasText: /./ }))).toContain('The lock was taken from');
       expect(await fixture.isFree('order:7')).toBe(true);
     });
+
+    test('loads without its last slash, and says that its address has changed after a restart', async () => {
+      const first = await serve();
+      const page = await openLocks(browser, first.url.slice(0, -1));
+      await first.end();
+      await serve(['--port', new URL(first.url).port]);
+      expect(await textOf(page.locator('.banner', { hasText: 'has changed' }))).toBe(
+        'The address of this page has changed. The command prints a new address each time it starts. After a restart, open that one.',
+      );
+      const problems = await browser.takeProblems();
+      expect(problems.filter((problem) => !/ERR_CONNECTION_REFUSED|status of 403/.test(problem))).toEqual([]);
+    });
   });
 
   test.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)('exits on %s while pages are open', async (signal) => {

@@ -287,6 +287,23 @@ describeWithRedisServer('The tasks command', () => {
     });
 
     test.each([
+      [['release', 'order:7'], 'lock'],
+      [['tasks', 'pause', 'report'], 'task'],
+    ])('%j says that the outcome is unknown if Redis hangs after the confirmation', async (command, kind) => {
+      await (await node()).locks.acquire('order:7');
+      const proxy = await fixture.proxy();
+      const terminal = Terminal.run([...command, '--url', proxy.url, '--prefix', fixture.prefix, '--timeout', '1s']);
+      fixture.closeLater(() => terminal.kill());
+      await terminal.shows(/\[y\/N\]/);
+      proxy.hold('commands');
+      terminal.type('y\n');
+      expect(await terminal.exit()).toBe(2);
+      expect(terminal.shown).toMatch(
+        new RegExp(`The outcome is unknown: [^]*may still take effect. Check the ${kind}`),
+      );
+    });
+
+    test.each([
       ['y', 0, true],
       ['n', 1, false],
     ])('shows the task and asks before it pauses: %s', async (input, code, isPaused) => {

@@ -34,7 +34,7 @@ export function addDashboard(program: Command): void {
       await withClient(target, failOnPermanentError);
       const { PageServer } = await import('../../dashboard/server/page-server.js');
       const serve = async (client: LockClient): Promise<void> => {
-        const pages = new PageServer({ client, instance: 'default', actions, taskActions });
+        const pages = new PageServer({ client, instance: 'default', actions, taskActions, isCommand: true });
         await using page = await LocalServer.open(pages, portNumber);
         const ended = waitForExitSignal();
         output.write({ url: page.url }, () => `Open ${page.url} (Ctrl-C to stop)`);

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { ForcedHolder, ForcedRelease } from '../../client/inspecting/forced-release.js';
 import { TASK_PREFIX } from '../../client/tasks/data/task-keys.js';
 import { withClient } from '../connection/client.js';
-import { EXIT, type ExitCode } from '../errors.js';
+import { awaitChange, EXIT, type ExitCode } from '../errors.js';
 import { detailsText, isLocked } from '../locks/details-text.js';
 import { holderText, processText } from '../locks/lock-columns.js';
 import { freeText } from '../locks/prefix-text.js';
@@ -68,7 +68,8 @@ export function addRelease(program: Command): void {
         let isChanged = false;
         client.events.on('forced', () => (isChanged = true));
         const all: ForcedRelease[] = [];
-        for (const each of members) all.push(await client.forceRelease(key, { by, member: each }));
+        const hint = 'Check the lock with "inspect" before you try again.';
+        for (const each of members) all.push(await awaitChange(client.forceRelease(key, { by, member: each }), hint));
         if (!isChanged) return unchanged(hasChanged);
         const forced = { released: all.flatMap((one) => one.released), removed: all.flatMap((one) => one.removed) };
         // The release has succeeded, even if the next holder can't be looked up.
