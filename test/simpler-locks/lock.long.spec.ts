@@ -1,4 +1,3 @@
-// Longer than other specs: it tells one story, in its order.
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';

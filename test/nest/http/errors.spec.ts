@@ -1,4 +1,3 @@
-// Longer than other specs: a table with a row for each error and framework.
 import { expect, test } from '@jest/globals';
 import {
   Catch,

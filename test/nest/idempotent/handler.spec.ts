@@ -1,4 +1,3 @@
-// Longer than other specs, because one application serves every kind of repeated request.
 import { describe, expect, test } from '@jest/globals';
 import { Controller, Post, BadRequestException, HttpException, Res } from '@nestjs/common';
 import { IdempotentHandler, LockArgumentError } from 'nestjs-redis-lock';

@@ -1,4 +1,3 @@
-// Longer than other specs: a table with a row for each broken store, and the check that finds it.
 import { describe, expect, test } from '@jest/globals';
 import type { AcquireCommand, AcquireReply, LockStore, ReleaseCommand, ReleaseReply } from 'nestjs-redis-lock/store';
 import { storeContract } from 'nestjs-redis-lock/testing';

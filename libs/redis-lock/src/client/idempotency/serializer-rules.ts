@@ -1,5 +1,5 @@
-import * as nodeModule from 'node:module';
 import { isDeepStrictEqual } from 'node:util';
+import { loadedExports } from '../../shared/loaded-exports.js';
 
 /** A class, by what class-transformer reads of it. */
 export interface Class {
@@ -25,22 +25,26 @@ type Registry = Record<`_${(typeof KINDS)[number]}Metadatas`, Map<Class, Map<str
 
 /** What class-transformer, and so Nest's serializer, hides or changes in the instances of classes. */
 export class SerializerRules {
+  private static found: SerializerRules | undefined;
+
   private constructor(
     private readonly registries: readonly Registry[],
     private readonly serializers: readonly ((value: object) => unknown)[],
   ) {}
 
-  /** Undefined if the app hasn't loaded the package, or a bundle hides it. This reads the whole module cache. */
+  /** What {@link find} has found last. Only reads the module cache if it has found nothing yet. */
+  static get known(): SerializerRules | undefined {
+    return SerializerRules.found ?? SerializerRules.find();
+  }
+
+  /** Undefined if the app hasn't loaded the package, or a bundle hides it. */
   static find(): SerializerRules | undefined {
-    // webpack would replace a direct call with `undefined`. `getBuiltinModule` could bypass Jest's own cache.
-    const { cache } = Reflect.get(nodeModule, 'createRequire')(process.execPath);
-    const paths = Object.keys(cache).filter((path) => path.includes('class-transformer'));
-    const exported = (file: RegExp, name: string): unknown[] =>
-      paths.flatMap((path): unknown => (file.test(path) && Reflect.get(Object(cache[path]?.exports), name)) || []);
-    const registries = exported(/class-transformer[\\/]cjs[\\/]storage\.js$/u, 'defaultMetadataStorage') as Registry[];
-    const serializers = exported(/class-transformer[\\/]cjs[\\/]index\.js$/u, 'classToPlain') as (() => unknown)[];
+    const loaded = loadedExports(/class-transformer[\\/]cjs[\\/](?:storage|index)\.js$/u);
+    const exported = (name: string): unknown[] => loaded.flatMap((each) => each[name] ?? []);
+    const registries = exported('defaultMetadataStorage') as Registry[];
     const isKnown = registries.every((registry) => KINDS.every((kind) => `_${kind}Metadatas` in registry));
-    return registries.length > 0 && isKnown ? new SerializerRules(registries, serializers) : undefined;
+    if (registries.length === 0 || !isKnown) return undefined;
+    return (SerializerRules.found = new SerializerRules(registries, exported('classToPlain') as (() => unknown)[]));
   }
 
   /** The classes that have rules of their own. */

@@ -25,6 +25,7 @@ import { TelemetryListeners } from './telemetry-listeners.js';
 import { ThrottledLog } from './throttled-log.js';
 import { createDebugLog } from './debug-log.js';
 import { catchRejection } from '../../shared/catch-rejection.js';
+import { applies } from '../model/purposes.js';
 
 /** The telemetry options of a client. */
 export interface Observers {
@@ -107,15 +108,15 @@ export class Monitor {
   /** Reports that a caller requests a lock. Returns undefined if no telemetry is listening. */
   onRequest(key: KeyName, settings: LockSettings): AcquireReport | undefined {
     const { telemetry } = this;
-    if (!telemetry || settings.emitsNoEvents) return undefined;
+    if (!telemetry || !applies('emitsEvents', settings)) return undefined;
     return AcquireReport.begin(telemetry, toObservedLock(key, settings), this.deps);
   }
 
   /** Reports an acquisition. Returns the report for the hold, or undefined if no telemetry is listening. */
   onAcquired(request: ObservedRequest, lease: TracedLease, details: Omit<Acquired, 'behind'>): HoldReport | undefined {
-    if (request.settings.emitsNoEvents) return undefined;
+    if (!applies('emitsEvents', request.settings)) return undefined;
     const { path, waitedMs } = details;
-    this.counts.recordAcquisition(request.key, request.settings.isCandidate ? 0 : waitedMs);
+    this.counts.recordAcquisition(request.key, applies('standsBy', request.settings) ? 0 : waitedMs);
     if (path !== 'immediate') {
       const template = labelOf(request.key);
       const counts = this.counts.of(template);
@@ -184,14 +185,13 @@ export class Monitor {
     outcome: string,
   ): void {
     counts.contentions++;
-    if (!settings.isCandidate) this.counts.recordKeyWait(key.text, waitedMs);
-    // Some callers are expected to wait indefinitely, such as the candidates in an election.
-    if (settings.isManaged || settings.expectsToWait || waitedMs < this.slowWaitMs) return;
+    if (!applies('standsBy', settings)) this.counts.recordKeyWait(key.text, waitedMs);
+    if (!applies('logsSlowWait', settings) || settings.expectsToWait || waitedMs < this.slowWaitMs) return;
     logSlowWait(this.slowWaits, { key: key.text, template, waitedMs, outcome, holder: waitsFor?.holder });
   }
 }
 
-function toObservedLock(key: KeyName, { share, isCandidate }: LockSettings): ObservedLock {
-  const lock: ObservedLock = { key: key.text, template: labelOf(key), mode: modeOf(share) };
-  return isCandidate ? { ...lock, isCandidate } : lock;
+function toObservedLock(key: KeyName, settings: LockSettings): ObservedLock {
+  const lock: ObservedLock = { key: key.text, template: labelOf(key), mode: modeOf(settings.share) };
+  return applies('standsBy', settings) ? { ...lock, isCandidate: true } : lock;
 }

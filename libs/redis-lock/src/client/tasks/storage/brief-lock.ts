@@ -9,6 +9,4 @@ export const BRIEF_LOCK = {
   minHoldMs: 0,
   maxHoldMs: Infinity,
   reentrant: false,
-  emitsNoEvents: true,
-  isManaged: true,
 } satisfies Partial<LockSettings>;

@@ -1,5 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { types } from 'node:util';
+import { undoneCalls } from '../../../client/idempotency/stored-results.js';
 import type { LockScope } from '../../../engine/holding/lock-scope.js';
 import { findScope } from '../../../engine/holding/scope-context.js';
 import type { LockHandle } from '../../../engine/model/lock-handle.js';
@@ -28,7 +29,7 @@ async function callWatching(raw: ServerResponse, lock: LockHandle, call: () => P
   try {
     const result = await call();
     const scope = ownScope();
-    if (scope) scope.isUndone ||= isError;
+    if (scope && isError) undoneCalls.add(scope);
     return result;
   } finally {
     unwatch();

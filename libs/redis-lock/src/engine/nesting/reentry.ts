@@ -1,31 +1,45 @@
-import { LockArgumentError, LockBusyError, type LockError } from '../shared/lock.errors.js';
-import { time } from '../shared/time.js';
-import type { Hold } from './holding/hold.js';
-import type { HoldKeeper } from './holding/hold-keeper.js';
-import type { Mutex } from './holding/mutex.js';
-import type { Retainer } from './holding/retainer.js';
-import { findScope, findScopeToEnter } from './holding/scope-context.js';
-import type { ScopeHandle } from './holding/scope-handle.js';
-import { untilAwaitedBy } from './inherited-calls.js';
-import type { KeyName } from './model/key-name.js';
-import { lockTimeoutError, tooManyWaitersError, noReplyError } from './busy-and-timeout-errors.js';
-import type { LockSettings } from './model/settings.js';
-import { covers, deadlockReason } from './model/shares.js';
-import type { LockRequest } from './waiting/request.js';
-import type { LockScope } from './holding/lock-scope.js';
+import { elapsedSince, now, type Moment } from '../../shared/clock.js';
+import type { Deadlines } from '../../shared/deadlines.js';
+import { isLockError, LockArgumentError, LockBusyError, type LockError } from '../../shared/lock.errors.js';
+import { time } from '../../shared/time.js';
+import type { Hold } from '../holding/hold.js';
+import type { HoldKeeper } from '../holding/hold-keeper.js';
+import type { Mutex } from '../holding/mutex.js';
+import type { Retainer } from '../holding/retainer.js';
+import { findScope, findScopeToEnter } from '../holding/scope-context.js';
+import type { ScopeHandle } from '../holding/scope-handle.js';
+import { fitsBeside, isAwaitedNow, untilAwaitedBy } from './inherited-calls.js';
+import type { KeyName } from '../model/key-name.js';
+import { lockTimeoutError, tooManyWaitersError, noReplyError } from '../busy-and-timeout-errors.js';
+import { restOfWait, type ClientSettings, type LockSettings } from '../model/settings.js';
+import { covers, deadlockReason } from '../model/shares.js';
+import type { PendingRequests } from '../pending-requests.js';
+import { LockRequest } from '../waiting/request.js';
+import type { LockScope } from '../holding/lock-scope.js';
 
 /** Whether the lock would have ended by now, if a retainer didn't keep it. */
 function isOnlyKept({ isRetained, parent }: LockScope): boolean {
   return isRetained && !parent;
 }
 
-/** Lets callers re-enter locks that they already hold. */
+interface Deps {
+  readonly keeper: HoldKeeper;
+  readonly retainer: Retainer;
+  readonly requests: PendingRequests;
+  readonly deadlines: Deadlines;
+  readonly settings: ClientSettings;
+  readonly acquire: (key: KeyName, settings: LockSettings) => Promise<ScopeHandle>;
+}
+
+/**
+ * Decides who may re-enter a lock, and lets them in. A call may if all of this holds:
+ * 1. It runs inside a scope on its key that covers its share, and hasn't set `reentrant: false`: {@link scopeFor}.
+ * 2. That scope awaits it, unless it has set `reentrant: true`, the lock is a read lock, or the scope is kept by a
+ *    transaction that admits it: {@link untilAwaited}.
+ * 3. It's the turn of this call among the parallel ones in that scope: {@link takeTurn}.
+ */
 export class Reentry {
-  constructor(
-    private readonly keeper: HoldKeeper,
-    private readonly retainer: Retainer,
-    private readonly slowWaitMs: number,
-  ) {}
+  constructor(private readonly deps: Deps) {}
 
   /**
    * Returns the nearest scope around the caller that covers the share it wants, or undefined if the caller has to
@@ -48,21 +62,51 @@ export class Reentry {
     return why === undefined ? undefined : new LockArgumentError(`Lock "${key.text}": ${why}.`, key.text);
   }
 
+  /** Re-enters a scope. If its lock ends while the caller waits for its turn, the caller acquires a new one. */
+  async reenter(request: LockRequest, parent: LockScope): Promise<ScopeHandle> {
+    const { key, settings } = request;
+    const { requests, acquire } = this.deps;
+    try {
+      if (fitsBeside(parent, settings) && !(await isAwaitedNow(parent))) {
+        // It must not queue for a permit: its holder may await it later, and all holders would then wait for each other.
+        const attempt = { ...settings, reentrant: false, waitMs: 0, skipsRefusalEvent: true };
+        const own = await acquire(key, attempt).catch(() => undefined);
+        if (own) return own;
+        if (request.remainingMs <= 0) throw noReplyError(key.text, request.elapsedMs);
+      }
+      return (await this.enter(request, parent)) ?? (await requests.enqueue(request, now()));
+    } catch (error) {
+      if (isLockError(error)) requests.finish(request, error);
+      throw error;
+    } finally {
+      requests.finish(request);
+    }
+  }
+
+  /** Lets a caller of several keys wait for the holder of one of them first, while it has none of the others. */
+  untilKeyAwaited(key: KeyName, settings: LockSettings, started: Moment): Promise<unknown> | undefined {
+    const scope = this.scopeFor(key, settings);
+    if (!scope || fitsBeside(scope, settings)) return undefined;
+    const waitMs = restOfWait(settings, elapsedSince(started));
+    const request = new LockRequest(key, { ...settings, waitMs }, this.deps.deadlines);
+    return Promise.resolve(this.untilAwaited(request, scope)).finally(() => request.dispose());
+  }
+
   /**
    * Waits until the call that the caller runs inside awaits it, and resolves with false if that call ends or loses its
    * lock first. Returns undefined if the caller may enter in any case.
    * @throws LockBusyError, LockTimeoutError
    */
-  untilAwaited(request: LockRequest, parent: LockScope): Promise<boolean> | undefined {
+  private untilAwaited(request: LockRequest, parent: LockScope): Promise<boolean> | undefined {
     if (request.settings.reentrant || parent.hold.isRead) return undefined;
     const holder = findScope(({ hold }) => hold === parent.hold);
     // Without a running call, only a transaction keeps the lock.
-    if (!holder && !parent.awaiter && this.retainer.admits(parent)) return undefined;
-    return untilAwaitedBy(holder ?? parent, request, this.slowWaitMs);
+    if (!holder && !parent.awaiter && this.deps.retainer.admits(parent)) return undefined;
+    return untilAwaitedBy(holder ?? parent, request, this.deps.settings.slowWaitMs);
   }
 
-  /** Re-enters a lock that the caller runs inside. Returns undefined if the caller has to acquire it instead. */
-  async enter(request: LockRequest, nearest: LockScope): Promise<ScopeHandle | undefined> {
+  /** Returns undefined if the caller has to acquire the lock instead. */
+  private async enter(request: LockRequest, nearest: LockScope): Promise<ScopeHandle | undefined> {
     const { key, settings } = request;
     // If one scope ends while the caller waits, another one around it, or a transaction, may still hold the lock.
     for (let scope: LockScope | undefined = nearest; scope; scope = this.scopeFor(key, settings)) {
@@ -100,7 +144,7 @@ export class Reentry {
       throw refusal;
     }
     // Enter first, so that the lock stays held during the command, even if all other scopes end.
-    const handle = this.keeper.openScope(hold, request.settings, parent);
+    const handle = this.deps.keeper.openScope(hold, request.settings, parent);
     try {
       hold.throwIfLost();
       if (isOnlyKept(parent)) await this.awaitCooldown(hold, request);
@@ -113,7 +157,7 @@ export class Reentry {
   }
 
   private isHoldOn(hold: Hold, key: KeyName): boolean {
-    return hold.owner === this.keeper && hold.key.text === key.text;
+    return hold.owner === this.deps.keeper && hold.owner.isEnabled && hold.key.text === key.text;
   }
 
   /** The previous call has ended, so its `minHold` applies as it does to any other caller. */
@@ -134,7 +178,7 @@ export class Reentry {
     const isLonger = minHoldMs > hold.minHoldMs;
     const { renew, ttlMs } = hold.settings;
     if (renew && !isLonger) return;
-    const changed = this.keeper.commands.extend(hold, isLonger ? Math.max(ttlMs, minHoldMs) : ttlMs);
+    const changed = this.deps.keeper.commands.extend(hold, isLonger ? Math.max(ttlMs, minHoldMs) : ttlMs);
     await request.race(changed, (waitedMs) => noReplyError(hold.key.text, waitedMs));
     hold.minHoldMs = Math.max(hold.minHoldMs, minHoldMs);
   }
@@ -153,7 +197,7 @@ export class Reentry {
         waitedMs,
         holder,
         Math.max(1, mutex.waiterCount),
-        this.retainer.explainTimeout(key, hold),
+        this.deps.retainer.explainTimeout(key, hold),
       );
     await mutex.enter(request, createTimeoutError);
   }

@@ -1,18 +1,50 @@
 // A timer, a listener or a call without `await` inherits the holder's async context just like an awaited call, but
 // must not run beside the holder. So the context alone lets no call in.
-import { LockBusyError, type LockError } from '../shared/lock.errors.js';
-import { time } from '../shared/time.js';
-import { lockTimeoutError, tooManyWaitersError } from './busy-and-timeout-errors.js';
-import { isAwaitedBy, untilHandlersAttached } from './holding/awaiter.js';
-import type { InheritedCall, LockScope } from './holding/lock-scope.js';
-import { nextStep } from './holding/logical-clock.js';
-import { labelOf } from './model/key-name.js';
-import { LONG_HOLD_MS, type LockSettings } from './model/settings.js';
-import { deadlockReason, modeOf } from './model/shares.js';
-import type { LockRequest } from './waiting/request.js';
+import { LockBusyError, type LockError } from '../../shared/lock.errors.js';
+import { time } from '../../shared/time.js';
+import { lockTimeoutError, tooManyWaitersError } from '../busy-and-timeout-errors.js';
+import { isAwaitedBy, untilHandlersAttached } from '../holding/awaiter.js';
+import type { LockScope, WaitingCalls } from '../holding/lock-scope.js';
+import { nextStep } from '../holding/logical-clock.js';
+import { labelOf } from '../model/key-name.js';
+import { LONG_HOLD_MS, type LockSettings } from '../model/settings.js';
+import { deadlockReason, modeOf } from '../model/shares.js';
+import type { LockRequest } from '../waiting/request.js';
 
 /** The longest pause between two looks at a call, in ms. Each waiting call adds 1 ms, which bounds their total cost. */
 const MAX_PAUSE_MS = 250;
+
+/** How many of the oldest waiting calls look again after each nested call. Each look costs a stack trace. */
+const MAX_LOOKS = 32;
+
+/** A call that waits until a scope awaits it, or ends. */
+interface InheritedCall {
+  /** The step at which it began to wait. */
+  readonly startedAt: number;
+  /** The scope has ended. */
+  wake(): void;
+  /** The scope may be about to await the call. */
+  lookSoon(): void;
+}
+
+class InheritedCalls implements WaitingCalls {
+  readonly waiting = new Set<InheritedCall>();
+  /** When the call that was let in last had begun to wait. */
+  lastAwaitedAt = 0;
+
+  onScopeEnded(): void {
+    for (const call of this.waiting) call.wake();
+  }
+
+  onNestedCallEnded(): void {
+    let looks = 0;
+    for (const call of this.waiting) {
+      const isAfterLast = call.startedAt > this.lastAwaitedAt;
+      if (++looks <= MAX_LOOKS || isAfterLast) call.lookSoon();
+      if (looks >= MAX_LOOKS && isAfterLast) break;
+    }
+  }
+}
 
 /**
  * Resolves with true once a holder awaits the call, which it may also do later. Resolves with false once the holder
@@ -25,7 +57,8 @@ export async function untilAwaitedBy(holder: LockScope, request: LockRequest, sl
   const { hold } = holder;
   if (await isAwaitedNow(holder)) return true;
   request.inheritedFrom = hold;
-  const waiting = (holder.inheritedCalls ??= new Set());
+  const inherited = (holder.waitingCalls ??= new InheritedCalls()) as InheritedCalls;
+  const { waiting } = inherited;
   const ahead = waiting.size;
   const createTimeoutError = (waitedMs: number): LockError => {
     const cause = { text: logRemedy(holder, request), isCertain: true };
@@ -52,7 +85,7 @@ export async function untilAwaitedBy(holder: LockScope, request: LockRequest, sl
       await request.race(pause, createTimeoutError).finally(() => time.clearTimeout(timer));
       if (!holder.running) break;
       if (mayEnter(holder)) {
-        holder.lastAwaitedAt = call.startedAt;
+        inherited.lastAwaitedAt = call.startedAt;
         return true;
       }
       if (settings.waitMs === 0 || ahead >= settings.maxWaiters) {

@@ -1,13 +1,13 @@
 // Nobody repeats an event, so its work waits longer for a lock than other calls do. A locked handler has no limit at all.
 import v8 from 'node:v8';
-import { elapsedSince, type Moment } from '../shared/clock.js';
-import { time } from '../shared/time.js';
-import type { Warnings } from '../shared/warnings.js';
-import type { FailureLog } from './failure-log.js';
-import type { Retainer } from './holding/retainer.js';
-import { currentEvent, eventStep, retainerContext, runningScopes } from './holding/scope-context.js';
-import type { LockSettings } from './model/settings.js';
-import { ThrottledLog } from './observing/throttled-log.js';
+import { elapsedSince, type Moment } from '../../shared/clock.js';
+import { time } from '../../shared/time.js';
+import type { Warnings } from '../../shared/warnings.js';
+import type { FailureLog } from '../failure-log.js';
+import type { Retainer } from '../holding/retainer.js';
+import { currentEvent, eventStep, retainerContext, runningScopes } from '../holding/scope-context.js';
+import type { LockSettings } from '../model/settings.js';
+import { ThrottledLog } from '../observing/throttled-log.js';
 
 /** How long the work of an event waits for a lock where it needs a limit, in ms. */
 const EVENT_WAIT_MS = 60_000;
