@@ -98,6 +98,26 @@ describe('An idempotent call whose result releases its lock', () => {
     expect([await other.isLocked('refund'), await repeat('refund')]).toEqual([true, ['refunded']]);
   });
 
+  test('leaves its key free for a single attempt while a repeat waits for its reply', async () => {
+    const client = await start();
+    const beside = async (): Promise<unknown[]> =>
+      Promise.all([
+        client.idempotent('order', async () => fixture.sleep(100)),
+        client.tryRun('order', () => 'shipped'),
+      ]);
+    expect(await beside()).toEqual([undefined, { ran: false, reason: 'busy' }]);
+    expect(await beside()).toEqual([undefined, { ran: true, value: 'shipped' }]);
+  });
+
+  test.each([{ mode: 'read' }, { permits: 2 }] as const)(
+    'gives a repeat its result inside %j on its key',
+    async (share) => {
+      const client = await start();
+      await client.idempotent('order', () => 'paid');
+      expect(await client.run('order', async () => client.idempotent('order', () => 'again'), share)).toBe('paid');
+    },
+  );
+
   test('is one request to the telemetry, and so is its repeat, which is dropped', async () => {
     const steps: string[] = [];
     const note = (step: string) => () => void steps.push(step);

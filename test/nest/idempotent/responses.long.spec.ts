@@ -4,7 +4,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import fastifyCompress from '@fastify/compress';
 import { describe, expect, test } from '@jest/globals';
-import { ClassSerializerInterceptor, Render, StreamableFile, UseInterceptors } from '@nestjs/common';
+import { ClassSerializerInterceptor, ConflictException, Render, StreamableFile, UseInterceptors } from '@nestjs/common';
 import type { INestApplication, Type } from '@nestjs/common';
 import type { NestExpressApplication } from '@nestjs/platform-express';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -12,7 +12,7 @@ import { Test } from '@nestjs/testing';
 import { Exclude } from 'class-transformer';
 import compression from 'compression';
 import { LockedHandler } from 'nestjs-redis-lock';
-import { from, map, Subject, takeUntil } from 'rxjs';
+import { concat, finalize, from, map, NEVER, of, Subject, takeUntil } from 'rxjs';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
@@ -282,6 +282,23 @@ describeWithRedis('The replay of @IdempotentHandler', () => {
       }
       await released();
       expect([(await send(server)).json, route.runs]).toMatchObject([{ error: 'LOCK_ANSWER_NOT_KEPT' }, 1]);
+    });
+
+    test("ends the handler's Observable if an inner interceptor's promise rejects, and leaves the outcome unknown", async () => {
+      const left = deferred();
+      const rejecting = piped(map(async () => Promise.reject(new ConflictException())));
+      const route = oneRoute(() => concat(of(1), NEVER).pipe(finalize(() => left.resolve())), [], [rejecting]);
+      const server = await start(route);
+      expect((await send(server)).status).toBe(409);
+      await left.promise;
+      await released();
+      expect([(await send(server)).json, route.runs]).toMatchObject([{ error: 'IDEMPOTENCY_OUTCOME_UNKNOWN' }, 1]);
+    });
+
+    test('keeps the letters of a header that is not ASCII', async () => {
+      const server = await start(oneRoute((reply) => (reply.header('X-Customer', 'Müller'), { id: 1 })));
+      await send(server);
+      expect((await send(server)).headers.get('x-customer')).toBe('Müller');
     });
 
     test('is not stored if the lock vanished unnoticed, but the client gets its response', async () => {

@@ -8,3 +8,12 @@ test('A lease expires as usual if the wall clock is set back during a command, a
   expect(lease.remainingAt({ monotonic: 20, wall: 5_010 })).toBe(968);
   expect(lease.remainingAt({ monotonic: 20, wall: 9_000 })).toBe(0);
 });
+
+test('A lease that the thread finds gone has ended, unless its own result may have released it', () => {
+  const at = (ms: number) => ({ monotonic: ms, wall: ms });
+  const lease = Lease.ofReply('order', 'm#1', at(0), { token: 1, remainingMs: 1_000 }, at(0));
+  lease.standbyLease = { isGone: true, until: undefined, set: () => undefined, end: () => undefined };
+  expect(lease.remainingAt(at(600))).toBe(0);
+  lease.finish = 'uncertain';
+  expect([3_000, 11_000].map((ms) => lease.remainingAt(at(ms)))).toEqual([8_000, 0]);
+});

@@ -27,6 +27,11 @@ export class KeyQueues {
     return share ? this.shared.get(key)?.get(share.permits) : this.exclusive.get(key);
   }
 
+  /** Whether a caller holds or wants a key, in any mode. */
+  has(key: string): boolean {
+    return (this.exclusive.get(key) ?? this.shared.get(key)) !== undefined;
+  }
+
   /** Makes all callers that wait for permits of a lock poll the store. */
   pollWaiters(key: string): void {
     for (const queue of this.shared.get(key)?.values() ?? []) queue.pollAll();

@@ -35,7 +35,6 @@ export function replayBody({ sent, body }: StoredResponse, raw: ServerResponse):
   if (sent && !raw.writableEnded && raw.statusCode < 400) raw.end(bytesOf(sent, body));
 }
 
-/** Node sends a string in one piece with the head, which is faster. */
 function bytesOf({ base64, text }: SentResponse, result: unknown): Buffer | string {
   return base64 === undefined ? (text ?? JSON.stringify(result)) : Buffer.from(base64, 'base64');
 }
@@ -68,6 +67,8 @@ function sendInstead(response: ServerResponse, { status, headers }: SentResponse
     setAll(headers);
     if (hasBody(response)) response.setHeader('Content-Length', Buffer.byteLength(bytes));
     if (callback) response.once('finish', callback);
-    return response.end(bytes);
+    // Node sends a string in one piece with the head. That is faster, but gives the head the string's encoding.
+    const isAscii = !/\P{ASCII}/u.test(Object.values(response.getHeaders()).join());
+    return response.end(isAscii ? bytes : Buffer.from(bytes));
   });
 }
