@@ -6,6 +6,7 @@ import { time } from '../../../shared/time.js';
 import { BRIEF_LOCK } from '../storage/brief-lock.js';
 import { withStart } from '../data/recorded-runs.js';
 import { isSameRecord, type TaskRecord } from '../data/task-record.js';
+import { latestDeclared } from '../data/task-state.js';
 import { decide } from '../rules/decide.js';
 import { START_AT_SHUTDOWN_MS } from '../data/durations.js';
 import type { ScheduleView, Skipped } from '../rules/model.js';
@@ -65,6 +66,9 @@ async function decideAndRecord(
   const state = await recorder.readForRun(due);
   // A call has asked `when` before it took its locks, and brings its own tick.
   const readiness = due && !due.by && due.attempt === undefined ? {} : readinessOf(parts);
+  // A run by hand has no view. If it declared the schedule without following it, the record would look like that of a
+  // plain task, whose ticks aren't caught up.
+  if (policy.recovery && !latestDeclared(state) && parts.declaration.active()) view ??= job.view;
   const {
     record: reported,
     problems,
