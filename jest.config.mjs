@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { SERVER_VERSIONS } from './testkit/servers/server-versions.mjs';
 import { SWC_OPTIONS } from './testkit/swc-options.mjs';
-import { specsOn } from './scripts/test/long-specs.mjs';
+import { SPECS_ON_VERSIONS } from './scripts/test/long-specs.mjs';
 
 const here = (/** @type {string} */ path) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -54,7 +54,7 @@ export default {
     ...SERVER_VERSIONS.map((version) => ({
       ...common,
       displayName: version,
-      testMatch: specsOn(version),
+      testMatch: SPECS_ON_VERSIONS,
       testEnvironmentOptions: { env: { TEST_SERVER: version } },
     })),
     // What keeps several processes busy or measures time has the machine to itself.

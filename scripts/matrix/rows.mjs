@@ -79,7 +79,7 @@ export const appRows = [
     what: 'Nest 11, CommonJS, Jest with ts-jest, ioredis 5',
     esm: false,
     runner: 'jest',
-    reduced: true,
+    reduced: IS_FULL_RUN,
     packages: { ...nest11, ...schedule6, ...terminus11, ...config4, ...metricsPackages, ...ioredis5, ...jest },
   },
   {
@@ -172,7 +172,7 @@ export const scriptRows = [
 export const typesRows = [
   { name: 'types-5.9', what: 'TypeScript 5.9: nodenext, bundler', typescript: '5.9.3' },
   { name: 'types-6.0', what: 'TypeScript 6.0: nodenext, bundler', typescript: '6.0.3' },
-  { name: 'types-7.0', what: 'TypeScript 7.0: nodenext, bundler', typescript: '7.0.2', reduced: true },
+  { name: 'types-7.0', what: 'TypeScript 7.0: nodenext, bundler', typescript: '7.0.2', reduced: IS_FULL_RUN },
 ];
 
 /** `node`: the major version. The row installs its latest release. */
@@ -227,7 +227,7 @@ export const transportsRows = [
 export const hookOrderRow = {
   name: 'hook-order',
   what: 'The specs of the order of hooks on Nest 12.7, the last version that sorts them by distance alone',
-  reduced: true,
+  reduced: IS_FULL_RUN,
   packages: { '@nestjs/common': '12.7.2', '@nestjs/core': '12.7.0', '@nestjs/testing': '12.6.3' },
 };
 

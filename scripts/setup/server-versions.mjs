@@ -1,4 +1,5 @@
 import { rmSync } from 'node:fs';
+import { IS_FULL_RUN } from '../../testkit/full-run.mjs';
 import { findBinary } from '../../testkit/servers/find-binary.mjs';
 import { run } from '../../testkit/run.mjs';
 import {
@@ -9,11 +10,13 @@ import {
 } from '../../testkit/servers/server-versions.mjs';
 
 /**
- * Installs Kvrocks and other versions of Redis and Valkey into this clone. A failed install doesn't throw: the affected
- * tests report that they did not run.
+ * Installs other versions of Redis and Valkey into this clone, and Kvrocks in a full run. A failed install doesn't throw:
+ * the affected tests report that they did not run.
  */
 export async function setUpServerVersions() {
-  const missing = [...SERVER_VERSIONS, KVROCKS].filter((version) => !findServerVersion(version));
+  const missing = [...SERVER_VERSIONS, ...(IS_FULL_RUN ? [KVROCKS] : [])].filter(
+    (version) => !findServerVersion(version),
+  );
   if (missing.length === 0) return;
   const micromamba = findBinary('micromamba');
   if (!micromamba) {

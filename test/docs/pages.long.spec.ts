@@ -157,7 +157,7 @@ describeWithRedisServer('the user that docs/redis-setups.md creates in Redis', (
       await admin.call(name, ...args);
       await using locks = createLockClient({ connection: redis.url.replace('//', '//locks:password@') });
       await locks.run('a', async (lock) => lock.extend('1m'));
-      const resting = await locks.acquire('b', { minHold: '100ms' });
+      const resting = await locks.acquire('b', { minHold: '2s' });
       expect(await resting.release()).toBe('kept');
       expect(await locks.isLocked('b')).toBe(true);
       const next = await locks.acquire('b');

@@ -7,6 +7,9 @@ import { diskless, stopAll, together } from './nodes.mjs';
 
 /** @typedef {import('../servers/redis-server.mjs').RedisServer} RedisServer */
 
+/** Redis gives up a manual failover after 5 s without a word, as when a master has voted a moment ago. */
+const FAILOVER_MS = 6_000;
+
 /** A private Redis Cluster. Its methods query the reachable nodes, so they work while other nodes are down. */
 export class Cluster {
   /** @param {RedisServer[]} nodes the masters as started, then the replicas in the same order */
@@ -97,14 +100,18 @@ export class Cluster {
     const { id, masterId } = view.self;
     const oldPort = await this.#portOf(replica, masterId);
     const old = this.nodes.find(({ port }) => port === oldPort);
-    await ask(replica, 'CLUSTER', 'FAILOVER');
-    await until(`the node at port ${replica.port} is master`, () =>
-      allSee(this.#running, (members) => {
+    let askedAt = -Infinity;
+    await until(`the node at port ${replica.port} is master`, async () => {
+      if (performance.now() - askedAt > FAILOVER_MS && (await selfViews([replica]))[0]?.self.flags.includes('slave')) {
+        await ask(replica, 'CLUSTER', 'FAILOVER');
+        askedAt = performance.now();
+      }
+      return allSee(this.#running, (members) => {
         const promoted = members.find((member) => member.id === id);
         const demoted = members.find((member) => member.id === masterId);
         return Boolean(promoted?.flags.includes('master') && promoted.slots.length > 0 && demoted?.masterId === id);
-      }),
-    );
+      });
+    });
     if (old) await until('the old master is in sync', () => isInSync(old));
   }
 

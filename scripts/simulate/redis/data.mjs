@@ -17,7 +17,7 @@ import { isRefusal, optionsOf, refuse, refuseAny } from './refusals.mjs';
 /**
  * The data of a Redis server, with the commands that the library's scripts use. The commands take and return Lua
  * values: lists begin at 1, and false stands for nil. Each throws on options that it doesn't implement.
- * `test/campaigns/simulation/redis.serial.spec.ts` compares the commands with real Redis.
+ * `test/campaigns/simulation/redis.full.serial.spec.ts` compares the commands with real Redis.
  */
 export class RedisData {
   /** The server's clock in ms, which stands still while a script runs. */

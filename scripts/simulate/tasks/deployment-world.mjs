@@ -134,7 +134,6 @@ export class DeploymentWorld extends World {
   #shutDown(node) {
     if (this.isOver) return;
     this.note(EVENT.shutdown, () => `${node.name} shuts down`);
-    this.calls.shutdowns.push(this.scheduler.now);
     this.leaving.push(...this.nodes.splice(this.nodes.indexOf(node), 1));
     this.on(node.machine, () => void node.client.close());
   }
@@ -176,9 +175,7 @@ export class DeploymentWorld extends World {
     const guarded = (app.guarded = node.client.guard(NAME, work, { ...options, ...schedule }));
     const isPlain = !options.catchUp && !options.attempts;
     if (!isPlain) node.client.events.on('missed', ({ tick }) => this.#givenUp.add(tick));
-    // A node that shuts down leaves an interval's run to the others.
-    const maySkip = (/** @type {number | undefined} */ tick) =>
-      tick === undefined ? !this.nodes.includes(node) : isPlain && this.#givenUp.has(tick);
+    const maySkip = (/** @type {number} */ tick) => isPlain && this.#givenUp.has(tick);
     // A tick can fall between an old node whose clock is behind and a new one whose clock is ahead.
     if (kind === 'cron' && wallNow() % period < 2 * SKEW_MS) this.calls.due(after(wallNow()) - period);
     for (let next = after(wallNow()); isActive(); next = kind === 'cron' ? after(wallNow()) : next + period) {
@@ -187,16 +184,25 @@ export class DeploymentWorld extends World {
       job.lastExecution = new Date(wallNow());
       if (kind === 'cron') this.calls.due(next);
       await this.#pass(lateMs);
-      if (isActive()) void this.#call(guarded, kind === 'cron' ? next : undefined, maySkip);
+      if (isActive()) void this.#call(node, guarded, kind === 'cron' ? next : undefined, maySkip);
     }
   }
 
-  /** @param {() => Promise<unknown>} guarded @param {number | undefined} tick @param {(tick?: number) => boolean} maySkip */
-  async #call(guarded, tick, maySkip) {
+  /**
+   * @param {Node} node
+   * @param {() => Promise<unknown>} guarded
+   * @param {number | undefined} tick
+   * @param {(tick: number) => boolean} maySkip
+   */
+  async #call(node, guarded, tick, maySkip) {
     const from = this.scheduler.now;
     try {
-      if ((await guarded()) || maySkip(tick)) return;
+      if ((await guarded()) || (tick !== undefined && maySkip(tick))) return;
       const to = this.scheduler.now;
+      if (tick === undefined && !this.nodes.includes(node)) {
+        this.calls.leftCalls.push({ from, to });
+        return;
+      }
       await this.sleep(TAKE_OVER_MS);
       this.calls.skipped({ from, to }, tick);
     } catch (error) {

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { CAMPAIGN_SEED } from '../../support/seed.js';
 import type { Patch } from '../history/patched-copy.js';
 import { testMutant } from '../history/test-mutant.js';
-import { simulateSeeds } from './simulate.js';
+import { inFullRun, shareOf, simulateSeeds } from './simulate.js';
 
 const MIXED = ['--calls', 'mixed', '--json'];
 
@@ -282,8 +282,8 @@ const BEYOND_LIMITS: [
   ],
   [
     'leaves too long a lease behind when it closes during a fault',
-    'leaseMs: demand.leaseMs, share: this.share,',
-    'leaseMs: demand.leaseMs + 5_000, share: this.share,',
+    'demand.leaseMs, this.share, withinMs,',
+    'demand.leaseMs + 5_000, this.share, withinMs,',
     /nobody holds/,
     7,
   ],
@@ -303,8 +303,8 @@ const BEYOND_LIMITS: [
   ],
   [
     'is unfair after the server has lost its scripts',
-    'queue: canQueue ? { arrival: this.arrival ?? this.firstArrival,',
-    'queue: canQueue ? { arrival: this.arrival ?? Math.floor(1e9 - at.monotonic),',
+    'queue = canQueue ? { arrival: this.arrival ?? this.firstArrival,',
+    'queue = canQueue ? { arrival: this.arrival ?? Math.floor(1e9 - at.monotonic),',
     /: fairness: /,
     289,
     'single',
@@ -349,22 +349,22 @@ const BEYOND_LIMITS: [
 ];
 
 describe('A simulation with mixed calls', () => {
-  for (const [what, seed] of [
+  for (const [what, seed] of inFullRun([
     ['the members hash of a deleted lock', 1_638],
     ["a closed client's release that waits for the store", 6_311],
     ['the lapsed grant of a client that has closed during a fault', 20_903_582],
     ['an extension that is in flight when its client closes', 32_006_276],
-  ] as const) {
+  ] as const)) {
     test(`excuses ${what}`, async () => {
       const { figures } = await simulateSeeds(seed, 1, ...MIXED);
       expect(figures['broken rules']?.details).toEqual([]);
     }, 60_000);
   }
 
-  test('finds no broken rule in 100 seeds', async () => {
-    const { code, figures } = await simulateSeeds(CAMPAIGN_SEED, 100, ...MIXED);
+  test(`finds no broken rule in ${shareOf(100)} seeds`, async () => {
+    const { code, figures } = await simulateSeeds(CAMPAIGN_SEED, shareOf(100), ...MIXED);
     expect({ code, broken: figures['broken rules']?.details }).toEqual({ code: 0, broken: [] });
-    expect(figures['acquisitions']?.value).toBeGreaterThan(3_000);
+    expect(figures['acquisitions']?.value).toBeGreaterThan(shareOf(3_000));
   }, 600_000);
 
   for (const [fault, patch, violation] of MUTANTS) {

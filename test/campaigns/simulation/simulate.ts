@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Figure } from '../../../testkit/campaign/figures.mjs';
+import { IS_FULL_RUN } from '../../../testkit/full-run.mjs';
 
 const SCRIPT = fileURLToPath(new URL('../../../scripts/simulate/index.mjs', import.meta.url));
 
@@ -27,4 +28,14 @@ export async function simulate(...args: string[]): Promise<Outcome> {
 /** Plays a number of seeds, so that a slow machine plays the same ones as a fast one. */
 export async function simulateSeeds(first: number, count: number, ...args: string[]): Promise<Outcome> {
   return simulate('--seed', String(first >>> 0), '--seeds', String(count), '--minutes', '60', ...args);
+}
+
+/** How many of a campaign's fixed seeds or ticks this run plays. */
+export function shareOf(all: number): number {
+  return IS_FULL_RUN ? all : all / 4;
+}
+
+/** Cases for a full run only, such as the seeds that test a checker's excuses. */
+export function inFullRun<T>(cases: readonly T[]): readonly T[] {
+  return IS_FULL_RUN ? cases : [];
 }

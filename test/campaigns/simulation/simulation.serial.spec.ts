@@ -2,15 +2,18 @@ import { describe, expect, test } from '@jest/globals';
 import { PatchedCopy } from '../history/patched-copy.js';
 import { RULES } from '../history/rules.js';
 import { CAMPAIGN_SEED } from '../../support/seed.js';
-import { simulate, simulateSeeds } from './simulate.js';
+import { shareOf, simulate, simulateSeeds } from './simulate.js';
 
 describe('npm run simulate', () => {
-  test('finds no broken rule in 400 seeds', async () => {
-    const halves = await Promise.all([0, 200].map(async (from) => simulateSeeds(CAMPAIGN_SEED + from, 200, '--json')));
+  test(`finds no broken rule in ${shareOf(400)} seeds`, async () => {
+    const half = shareOf(200);
+    const halves = await Promise.all(
+      [0, half].map(async (from) => simulateSeeds(CAMPAIGN_SEED + from, half, '--json')),
+    );
     for (const { code, out, err, figures } of halves) {
       if (code !== 0) throw new Error(`It ended with ${code}.\n${out}\n${err}`);
-      expect(figures['seeds']?.value).toBe(200);
-      expect(figures['acquisitions']?.value).toBeGreaterThan(50_000);
+      expect(figures['seeds']?.value).toBe(half);
+      expect(figures['acquisitions']?.value).toBeGreaterThan(shareOf(50_000));
     }
   }, 600_000);
 

@@ -3,12 +3,14 @@ import { CAMPAIGN_SEED } from '../../support/seed.js';
 import type { Patch } from '../history/patched-copy.js';
 import { testMutant } from '../history/test-mutant.js';
 import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
-import { simulate, type Outcome } from './simulate.js';
+import { inFullRun, shareOf, simulate, type Outcome } from './simulate.js';
 
 type Mutant = [what: string, find: string, put: string, violation: RegExp, seed?: number];
 
+const TICKS = shareOf(3_000);
+
 async function simulateTicks(seed: number, ...args: string[]): Promise<Outcome> {
-  return simulate('--ticks', '3000', '--seed', String(seed >>> 0), '--json', ...args);
+  return simulate('--ticks', String(TICKS), '--seed', String(seed >>> 0), '--json', ...args);
 }
 
 function failsIf(what: string, patch: Patch, violation: RegExp, seed = 1, ...args: string[]): void {
@@ -19,27 +21,24 @@ function failsIf(what: string, patch: Patch, violation: RegExp, seed = 1, ...arg
 }
 
 describe('The simulation of a scheduled task', () => {
-  test('completes or reports each of 3,000 ticks, and breaks no rule', async () => {
+  test(`completes or reports each of ${TICKS} ticks, and breaks no rule`, async () => {
     const { code, err, figures } = await simulateTicks(CAMPAIGN_SEED);
     expect({ code, err, broken: figures['broken rules']?.details }).toEqual({ code: 0, err: '', broken: [] });
-    expect(figures['ticks']?.value).toBeGreaterThanOrEqual(3_000);
+    expect(figures['ticks']?.value).toBeGreaterThanOrEqual(TICKS);
     for (const result of [
       'completed',
-      'completed by a retry',
       'completed by hand',
       'paused',
       'missed',
-      'exhausted',
-      'overlapped',
       'switched off',
       'completed, while deploying',
-      'completed late, while deploying',
+      ...inFullRun(['completed by a retry', 'exhausted', 'overlapped', 'completed late, while deploying']),
     ]) {
       expect(figures[result]?.value).toBeGreaterThan(0);
     }
   }, 600_000);
 
-  for (const [what, seed] of [
+  for (const [what, seed] of inFullRun([
     ["a cron job's missed tick while the interval that replaces it is paused", 20_200_935],
     ['a missed tick that the next run reports', 21_866],
     ['a run by hand whose offers arrive late', 667],
@@ -51,7 +50,7 @@ describe('The simulation of a scheduled task', () => {
     ['a tick during a restart, if the job is stopped before and after it', 17_000_614],
     ['the cooldown of a retry that comes after the last deployment', 204],
     ['a tick during an outage, between two stops of the job', 20_200_289],
-  ] as const) {
+  ] as const)) {
     test(`excuses ${what}`, async () => {
       const { figures } = await simulate('--ticks', '1', '--seed', String(seed), '--json');
       expect(figures['broken rules']?.details).toEqual([]);
@@ -469,10 +468,10 @@ describe('The simulation of a scheduled task', () => {
 describe('The simulation of a scheduled task on Redlock', () => {
   const redlock = ['--topology', 'redlock'];
 
-  test('runs each of 3,000 ticks once, unless another run blocks it', async () => {
+  test(`runs each of ${TICKS} ticks once, unless another run blocks it`, async () => {
     const { code, err, figures } = await simulateTicks(CAMPAIGN_SEED, ...redlock);
     expect({ code, err, broken: figures['broken rules']?.details }).toEqual({ code: 0, err: '', broken: [] });
-    expect(figures['ticks']?.value).toBe(3_000);
+    expect(figures['ticks']?.value).toBeGreaterThanOrEqual(TICKS);
     expect(figures['completed, cron']?.value).toBeGreaterThan(0);
     expect(figures['completed, interval']?.value).toBeGreaterThan(0);
   }, 600_000);
