@@ -109,6 +109,48 @@ describe('An idempotent call whose result releases its lock', () => {
     expect(await beside()).toEqual([undefined, { ran: true, value: 'shipped' }]);
   });
 
+  test('keeps the place of that attempt before the next repeat and a later caller', async () => {
+    const client = await start();
+    const pay = async (): Promise<string> => client.idempotent('order', () => 'paid');
+    await pay();
+    const order: string[] = [];
+    await Promise.all([
+      pay().then(pay),
+      client.run('order', () => order.push('attempt'), { wait: 0 }),
+      client.run('order', () => order.push('later')),
+    ]);
+    expect(order).toEqual(['attempt', 'later']);
+  });
+
+  test('refuses that attempt at once if another process holds the key', async () => {
+    const client = await start();
+    const lock = await fixture.client().acquire('order');
+    const paying = client.idempotent('order', () => 'paid');
+    expect(await client.tryRun('order', () => 'shipped')).toEqual({ ran: false, reason: 'busy' });
+    await lock.release();
+    expect(await paying).toBe('paid');
+  });
+
+  test('lets that attempt go on if the call before it gives up', async () => {
+    const client = await start();
+    const abort = new AbortController();
+    await client.idempotent('order', () => 'paid');
+    const paying = client.idempotent('order', () => 'again', { signal: abort.signal });
+    const shipping = client.tryRun('order', () => 'shipped', { ttl: '2s' });
+    abort.abort();
+    await expect(paying).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
+    expect(await shipping).toEqual({ ran: true, value: 'shipped' });
+  });
+
+  test('fails that attempt in an outage, although the call before it goes on waiting', async () => {
+    const client = await start();
+    const restart = fixture.stopServers();
+    const paying = client.idempotent('order', () => 'paid', { wait: '1m' });
+    await expect(client.tryRun('order', () => 'shipped')).rejects.toMatchObject({ code: 'LOCK_UNAVAILABLE' });
+    restart();
+    expect(await paying).toBe('paid');
+  });
+
   test.each([{ mode: 'read' }, { permits: 2 }] as const)(
     'gives a repeat its result inside %j on its key',
     async (share) => {

@@ -15,5 +15,6 @@ test('A lease that the thread finds gone has ended, unless its own result may ha
   lease.standbyLease = { isGone: true, until: undefined, set: () => undefined, end: () => undefined };
   expect(lease.remainingAt(at(600))).toBe(0);
   lease.finish = 'uncertain';
-  expect([3_000, 11_000].map((ms) => lease.remainingAt(at(ms)))).toEqual([8_000, 0]);
+  lease.finishSentAt = at(20_000);
+  expect([23_000, 31_000].map((ms) => lease.remainingAt(at(ms)))).toEqual([8_000, 0]);
 });

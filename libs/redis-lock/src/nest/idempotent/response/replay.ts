@@ -35,8 +35,9 @@ export function replayBody({ sent, body }: StoredResponse, raw: ServerResponse):
   if (sent && !raw.writableEnded && raw.statusCode < 400) raw.end(bytesOf(sent, body));
 }
 
-function bytesOf({ base64, text }: SentResponse, result: unknown): Buffer | string {
-  return base64 === undefined ? (text ?? JSON.stringify(result)) : Buffer.from(base64, 'base64');
+/** With a string for a body, Node would send the head in that string's encoding too. */
+function bytesOf({ base64, text }: SentResponse, result: unknown): Buffer {
+  return base64 === undefined ? Buffer.from(text ?? JSON.stringify(result)) : Buffer.from(base64, 'base64');
 }
 
 function valueOf({ headers, text }: SentResponse): unknown {
@@ -47,7 +48,7 @@ function valueOf({ headers, text }: SentResponse): unknown {
   }
 }
 
-function sendInstead(response: ServerResponse, { status, headers }: SentResponse, bytes: Buffer | string): void {
+function sendInstead(response: ServerResponse, { status, headers }: SentResponse, bytes: Buffer): void {
   const setAll = (all: SentResponse['headers']): void => {
     for (const [name, value] of Object.entries(all)) if (value !== undefined) response.setHeader(name, value);
   };
@@ -65,10 +66,8 @@ function sendInstead(response: ServerResponse, { status, headers }: SentResponse
     for (const name of response.getHeaderNames()) if (REPLACED.test(name)) response.removeHeader(name);
     response.statusCode = status;
     setAll(headers);
-    if (hasBody(response)) response.setHeader('Content-Length', Buffer.byteLength(bytes));
+    if (hasBody(response)) response.setHeader('Content-Length', bytes.length);
     if (callback) response.once('finish', callback);
-    // Node sends a string in one piece with the head. That is faster, but gives the head the string's encoding.
-    const isAscii = !/\P{ASCII}/u.test(Object.values(response.getHeaders()).join());
-    return response.end(isAscii ? bytes : Buffer.from(bytes));
+    return response.end(bytes);
   });
 }
