@@ -9,7 +9,7 @@ import { knowsLocks, type Ui } from './ui.js';
 
 /** The processes with a lock client, and the locks that each holds or waits for. */
 export function processesView(ui: Ui): TemplateResult {
-  const { state, now } = ui;
+  const { state } = ui;
   const isKnown = knowsLocks(ui);
   const heading = html`<h1 id="processes">${text.views.processes}</h1>`;
   if (!state.setup) return html`${heading}${placeholder(text.loading)}`;
@@ -18,14 +18,19 @@ export function processesView(ui: Ui): TemplateResult {
   const rows = repeat(
     state.processes,
     ({ id }) => id,
-    (row) => processRow(row, now, isKnown),
+    (row) => processRow(row, ui),
   );
   return html`${heading}${table('processes', 'processes', columns, rows)}`;
 }
 
-function processRow(row: ProcessRow, now: number, isKnown: boolean): TemplateResult {
+function processRow(row: ProcessRow, ui: Ui): TemplateResult {
+  const { state, connection, now } = ui;
+  // Until the first scan ends, a process may have more locks than were found.
+  const isPartial = connection.isLive && state.listing === 'partial';
   const locks = (all: number, keys: readonly string[]): TemplateResult =>
-    isKnown ? html`${count(all)} ${keyLinks(keys, all)}` : html`<span class="muted">${text.unknown}</span>`;
+    knowsLocks(ui) || (isPartial && all > 0)
+      ? html`${isPartial ? '≥' : ''}${count(all)} ${keyLinks(keys, all)}`
+      : html`<span class="muted">${text.unknown}</span>`;
   return html`<tr>
     <th scope="row">
       <bdi>${processName({ ...row, member: row.id })}</bdi

@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
+import { isLocked } from '../../client/inspecting/lock-details.js';
 import { withClient } from '../connection/client.js';
 import { EXIT } from '../errors.js';
-import { detailsText, isLocked } from '../locks/details-text.js';
+import { detailsText } from '../locks/details-text.js';
 import { addCommand } from './command.js';
 
 /** `inspect` shows everything about one lock. */

@@ -1,9 +1,10 @@
 import type { Command } from 'commander';
+import { isLocked } from '../../client/inspecting/lock-details.js';
 import type { ForcedHolder, ForcedRelease } from '../../client/inspecting/forced-release.js';
 import { TASK_PREFIX } from '../../client/tasks/data/task-keys.js';
 import { withClient } from '../connection/client.js';
 import { awaitChange, EXIT, type ExitCode } from '../errors.js';
-import { detailsText, isLocked } from '../locks/details-text.js';
+import { detailsText } from '../locks/details-text.js';
 import { holderText, processText } from '../locks/lock-columns.js';
 import { freeText } from '../locks/prefix-text.js';
 import { confirm, requireTerminal } from '../output/confirm.js';

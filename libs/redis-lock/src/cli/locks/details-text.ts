@@ -60,8 +60,3 @@ function stateText({ key, holders, restMs, handedOff, waiting }: LockDetails, { 
   if (handedOff) return 'was handed off, and nobody has joined it yet';
   return waiting > 0 ? 'is free, but has waiters' : freeText(key, prefix);
 }
-
-/** Whether a holder, a cooldown or a hand-off keeps other callers out. */
-export function isLocked({ holders, restMs, handedOff }: LockDetails): boolean {
-  return holders.length > 0 || restMs !== undefined || handedOff;
-}

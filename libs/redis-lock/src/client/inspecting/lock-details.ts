@@ -39,6 +39,14 @@ export function toLockDetails({ queued, ...lock }: LockDescription): LockDetails
   return { key, kind, holders, waiters, waiting: queued, permits, restMs, handedOff };
 }
 
+/**
+ * Whether a holder, a cooldown or a hand-off keeps other callers out.
+ * @internal
+ */
+export function isLocked({ holders, restMs, handedOff }: LockDetails): boolean {
+  return holders.length > 0 || restMs !== undefined || handedOff;
+}
+
 export function toLockHolding({ nodes, ...holder }: DescribedHolder, limit: number | undefined): LockHolding {
   const { member, token, remainingMs, confirmed, permits } = holder;
   const mode = modeOf(permits === undefined ? undefined : { permits, limit: limit ?? permits });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { lockKey, type LockClient } from 'nestjs-redis-lock/core';
+import { lockKey, LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
 import { PageState } from '../../../page/data/page-state.js';
 import { MemoryFixture, times } from '../../../../../test/support/memory-fixture.js';
 import { sleep, time } from '../../shared/time.js';
@@ -28,9 +28,9 @@ describe('a page', () => {
     return client;
   }
 
-  function open(): { page: PageState; leave: () => void } {
+  function open(key?: string): { page: PageState; leave: () => void } {
     const page = new PageState();
-    return { page, leave: feed.add({ key: undefined, send: (text) => page.apply(JSON.parse(text) as Frame) }) };
+    return { page, leave: feed.add({ key, send: (text) => page.apply(JSON.parse(text) as Frame) }) };
   }
 
   /** What a page of the `dashboard` command shows once everything has arrived. */
@@ -106,9 +106,125 @@ describe('a page', () => {
     const { leave } = open();
     await fixture.pass(1_000);
     leave();
-    await fixture.pass(2_000);
+    // A tab that has left its connection to others is back after 4 s, or later on a busy machine.
+    await fixture.pass(8_000);
     const { page } = open();
     expect([page.listing, [...page.locks.keys()]]).toEqual(['complete', ['order:7']]);
+  });
+
+  test('causes no request for reports when it reconnects with the same lock, and keeps its events', async () => {
+    await reporting().acquire('order:7');
+    feed = new LiveFeed(silent() as never);
+    const { leave } = open('order:7');
+    await fixture.pass(1_100);
+    leave();
+    await fixture.pass(4_000);
+    const say = jest.spyOn(fixture.store.peers, 'say');
+    const { page } = open('order:7');
+    expect(say).not.toHaveBeenCalled();
+    await fixture.pass(1_000);
+    expect(page.open?.events).toHaveLength(1);
+    say.mockClear();
+    open('order:8');
+    expect(say).toHaveBeenCalled();
+  });
+
+  describe('while a scan takes 20 s', () => {
+    const LONG = { ttl: '1h', renew: false } as const;
+    /** How many of the next pages fail. */
+    let failures: number;
+
+    // The locks come first, followed by 200 pages of other keys.
+    beforeEach(() => {
+      failures = 0;
+      const { admin } = fixture.store;
+      const list = admin.list.bind(admin);
+      jest.spyOn(admin, 'list').mockImplementation(async (command) => {
+        if (failures-- > 0) throw new LockUnavailableError('*', 'Redis is unreachable');
+        const left = Number(command.cursor);
+        if (left > 0) return { locks: [], cursor: left > 1 ? String(left - 1) : undefined };
+        const page = await list(command);
+        return { ...page, cursor: page.cursor ?? '200' };
+      });
+    });
+
+    async function scanning(): Promise<PageState> {
+      await fixture.pass(10);
+      feed = new LiveFeed(silent() as never);
+      const { page } = open();
+      await fixture.pass(2_000);
+      return page;
+    }
+
+    test('has both sides of a new deadlock at once, and the scan still gets half of the commands', async () => {
+      const [a, b] = [reporting(), reporting()];
+      const page = await scanning();
+      await a.acquire('account:1', LONG);
+      await b.acquire('account:2', LONG);
+      fixture.queue(a, 'account:2', times(1));
+      fixture.queue(b, 'account:1', times(1));
+      await fixture.pass(2_000);
+      expect(page.processes).toMatchObject(times(2).map(() => ({ holds: 1, waits: 1 })));
+      await fixture.pass(36_000);
+      expect(page.listing).toBe('complete');
+    });
+
+    test.each([
+      ['report', reporting],
+      ["don't report", silent],
+    ])('loses a released lock at once, among other contended ones, if its processes %s', async (_, process) => {
+      const [holder, waiter] = [process(), process()];
+      const others = ['a', 'b', 'c', 'd'];
+      for (const key of others) await holder.acquire(key, LONG);
+      for (const key of others) fixture.queue(waiter, key, times(2));
+      const held = await holder.acquire('order:7', LONG);
+      const got = fixture.queue(waiter, 'order:7', times(1));
+      const page = await scanning();
+      expect(page.locks.get('order:7')?.waiting).toBe(1);
+      await held.release();
+      await fixture.pass(10);
+      await got[0]?.release();
+      await fixture.pass(5_000);
+      expect([...page.locks.keys()].sort()).toEqual(others);
+      expect(page.processes).toMatchObject([{ waits: 4 }, { holds: 4 }]);
+    });
+
+    test('never has more than 1,000 locks, and prefers those that the scan has found', async () => {
+      const holdAll = (name: string) => {
+        const client = silent();
+        for (let n = 0; n < 900; n++) fixture.queue(client, `${name}:${n}`, [LONG]);
+        return client;
+      };
+      const first = holdAll('old');
+      const page = await scanning();
+      void first.close();
+      holdAll('new');
+      await fixture.pass(22_000);
+      expect(page.locks.size).toBe(1_000);
+      await fixture.pass(20_000);
+      expect([page.locks.size, page.more, page.processes]).toMatchObject([900, false, [{ holds: 900 }]]);
+    });
+
+    test('keeps its locks and its progress when a page fails', async () => {
+      await silent().acquire('order:7', LONG);
+      const page = await scanning();
+      for (let round = 0; round < 5; round++) {
+        failures = 1;
+        await fixture.pass(5_000);
+      }
+      expect([page.listing, page.locks.size]).toEqual(['complete', 1]);
+    });
+
+    test('drops what it knew after an outage', async () => {
+      const held = await silent().acquire('order:7', LONG);
+      const page = await scanning();
+      failures = 5;
+      await held.release();
+      await fixture.pass(2_000);
+      expect(page.listing).toBe('failed');
+      await fixture.pass(5_000);
+      expect([page.listing, page.locks.size]).toEqual(['partial', 0]);
+    });
   });
 });
 
@@ -122,7 +238,7 @@ test("the last page can leave although the store's subscription throws as it clo
   leave();
   expect(close).not.toHaveBeenCalled();
   // An unhandled rejection fails the test.
-  await fixture.pass(3_000);
+  await fixture.pass(10_000);
   expect(close).toHaveBeenCalledTimes(1);
 });
 

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { inspect } from 'node:util';
-import type { LockDetails } from '../../client/inspecting/lock-details.js';
+import { isLocked, type LockDetails } from '../../client/inspecting/lock-details.js';
 import type { LockClient } from '../../client/lock-client.js';
 import { runInBackground } from '../../shared/async-context.js';
 import type { Frame, LockRow } from '../frames.js';
@@ -24,10 +24,10 @@ const FRAME_MS = 500;
 const HEARTBEAT_MS = 5_000;
 
 /**
- * How long the feed keeps running after the last page has left, in ms. A page reconnects whenever it looks up a lock,
- * which must not restart a long scan.
+ * How long the feed keeps running after the last page has left, in ms. A page reconnects when it opens a lock, and after
+ * it has left its connection to other tabs for some seconds. Neither must restart a long scan.
  */
-const LINGER_MS = 3_000;
+const LINGER_MS = 10_000;
 
 /** An open page. */
 export interface Viewer {
@@ -63,13 +63,7 @@ export class LiveFeed {
     private readonly client: LockClient,
     reporter?: Reporter,
   ) {
-    const rowFor = (lock: LockDetails, before: LockRow | undefined): LockRow =>
-      toLockRow(lock, {
-        templates: this.activity.templates.map(({ template }) => template),
-        waits: this.collector.waits.get(lock.key),
-        isReporting: (process) => this.collector.isReporting(process),
-        before,
-      });
+    const rowFor = (lock: LockDetails, before: LockRow | undefined): LockRow => this.rowOf(lock, before);
     this.openLocks = new OpenLocks({
       client,
       rowOf: rowFor,
@@ -87,7 +81,11 @@ export class LiveFeed {
       client,
       rowOf: rowFor,
       servers: () => this.collector.servers,
-      urgent: () => this.collector.waits.keys(),
+      reportedWaits: () =>
+        [...this.collector.waits].map(([key, waits]) => [
+          key,
+          [...waits.values()].reduce((sum, { callers }) => sum + callers, 0),
+        ]),
     });
     this.tasks = new TaskPoller({
       control: coreOf(client).taskControl,
@@ -101,6 +99,12 @@ export class LiveFeed {
     await this.tasks.reload(name);
   }
 
+  /** Reads one lock, whether or not it's listed or a page is open. Returns undefined if it's free. */
+  async find(key: string): Promise<LockRow | undefined> {
+    const lock = await this.client.inspect(key);
+    return isLocked(lock) ? this.rowOf(lock, undefined) : undefined;
+  }
+
   /** Sends a page the full state, then the changes. Returns a function to call when the page closes. */
   add(viewer: Viewer): () => void {
     const { key } = viewer;
@@ -110,7 +114,7 @@ export class LiveFeed {
     this.viewers.set(viewer, viewerState);
     if (key !== undefined) {
       this.openLocks.open(key);
-      this.collector.requestReports();
+      this.collector.requestEventsOf(key);
     }
     this.sendFrame(viewer, viewerState, {});
     return () => {
@@ -166,6 +170,15 @@ export class LiveFeed {
     viewerState.open = text;
     viewerState.sentAt = now;
     viewer.send(JSON.stringify({ now, ...frame } satisfies Frame));
+  }
+
+  private rowOf(lock: LockDetails, before: LockRow | undefined): LockRow {
+    return toLockRow(lock, {
+      templates: this.activity.templates.map(({ template }) => template),
+      waits: this.collector.waits.get(lock.key),
+      isReporting: (process) => this.collector.isReporting(process),
+      before,
+    });
   }
 
   private state(): DashboardState {

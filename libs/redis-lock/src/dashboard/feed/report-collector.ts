@@ -48,6 +48,8 @@ export class ReportCollector {
   private readonly byProcess = new Map<string, ProcessEntry>();
   /** The collectors of other dashboard servers, with the time of their last request. */
   private readonly otherCollectors = new Map<string, number>();
+  /** The locks whose events are requested, with the time when each was last open. */
+  private readonly recentKeys = new Map<string, number>();
   private subscription: PeerSubscription | undefined;
   private pollTimer: NodeJS.Timeout | undefined;
 
@@ -79,6 +81,7 @@ export class ReportCollector {
     const { subscription } = this;
     [this.pollTimer, this.subscription] = [undefined, undefined];
     this.byProcess.clear();
+    this.recentKeys.clear();
     this.waits = new Map();
     await subscription?.close();
   }
@@ -100,12 +103,21 @@ export class ReportCollector {
     return MIN_EXPIRY_MS + 2 * this.pollMs;
   }
 
+  /** Requests the events of a lock that has just been opened. A page that only reconnects causes no request. */
+  requestEventsOf(key: string): void {
+    if (!this.recentKeys.has(key)) this.requestReports();
+  }
+
   /**
    * Requests a report from every process.
    * @param after includes only the points that began later, in ms since the epoch.
    */
-  requestReports(after = Date.now() - this.pollMs - (OVERLAP_POINTS + 1) * POINT_MS): void {
-    const request: ReportRequest = { ask: this.channel, after, keys: this.openKeys().slice(0, MAX_KEYS) };
+  private requestReports(after = Date.now() - this.pollMs - (OVERLAP_POINTS + 1) * POINT_MS): void {
+    const open = this.openKeys();
+    for (const key of open) this.recentKeys.set(key, Date.now());
+    for (const [key, at] of this.recentKeys) if (Date.now() - at > 2 * this.expiryMs) this.recentKeys.delete(key);
+    const keys = [...new Set([...open, ...this.recentKeys.keys()])].slice(0, MAX_KEYS);
+    const request: ReportRequest = { ask: this.channel, after, keys };
     if (this.reportLocally) this.addReport(this.reportLocally(request));
     this.peers?.say(BROADCAST_CHANNEL, JSON.stringify(request)).catch(() => undefined);
     for (const [id, { at }] of this.byProcess) if (Date.now() - at > POINT_MS * POINTS) this.byProcess.delete(id);
