@@ -33,6 +33,8 @@ export class Connection {
 
   constructor(readonly onChange: (frame?: Frame) => void) {
     document.addEventListener('visibilitychange', () => this.#onVisibilityChange(!document.hidden));
+    // The other tabs must learn that this one was closed or reloaded. A page that is restored becomes visible again.
+    window.addEventListener('pagehide', () => this.#pause());
     window.addEventListener('online', () => this.lostSince && this.#open());
   }
 
@@ -87,12 +89,13 @@ export class Connection {
   #closeFor(ms: number): void {
     this.#source?.close();
     this.#source = undefined;
+    this.#turns.end();
     this.#retryAt = Date.now() + ms;
   }
 
   #onTurnEnded(): void {
     if (document.hidden) this.#pause();
-    else if (this.#source) this.#closeFor(NEXT_TURN_MS);
+    else this.#closeFor(NEXT_TURN_MS);
   }
 
   #onLost(): void {
