@@ -178,6 +178,26 @@ describeWithRedis('Tasks in the dashboard', () => {
     expect(await server.locks.listTasks()).toEqual(before);
   });
 
+  describeWithRedisServer('when Redis refuses writes', () => {
+    test.each([
+      { action: 'release', key: 'order:7' },
+      { action: 'pause', task: 'report' },
+      { action: 'run', task: 'report' },
+    ])('%j has a status that says that nothing has changed', async (body) => {
+      const { url } = await fixture.ownRedis();
+      const redis = newRedis(url);
+      fixture.closeLater(() => redis.disconnect());
+      const imports = [dashboard({ actions: true, taskActions: true })];
+      const server = await fixture.server({ lock: { connection: url }, imports });
+      await server.locks.acquire('order:7');
+      await server.locks.runTask(dailyTask(fixture, server.locks, 'report').name);
+      await redis.config('SET', 'min-replicas-to-write', 1);
+      const { status, json } = await server.post('/locks', body, SAME_ORIGIN);
+      await redis.config('SET', 'min-replicas-to-write', 0);
+      expect([status, json]).toEqual([424, { message: expect.stringContaining('NOREPLICAS') }]);
+    });
+  });
+
   describeWithRedisServer('with Redlock', () => {
     test('come from the processes, and cannot be paused', async () => {
       const nodes = await startNodes(3);

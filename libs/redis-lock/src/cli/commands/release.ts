@@ -10,6 +10,7 @@ import { freeText } from '../locks/prefix-text.js';
 import { confirm, requireTerminal } from '../output/confirm.js';
 import { durationText } from '../output/duration-text.js';
 import { printable } from '../../shared/printable.js';
+import { throwAsUncertain } from '../../shared/uncertain.js';
 import { addCommand } from './command.js';
 import { userName } from './user-name.js';
 
@@ -70,7 +71,10 @@ export function addRelease(program: Command): void {
         client.events.on('forced', () => (isChanged = true));
         const all: ForcedRelease[] = [];
         const hint = 'Check the lock with "inspect" before you try again.';
-        for (const each of members) all.push(await awaitChange(client.forceRelease(key, { by, member: each }), hint));
+        for (const each of members) {
+          const request = client.forceRelease(key, { by, member: each });
+          all.push(await awaitChange(isChanged ? request.catch(throwAsUncertain) : request, hint));
+        }
         if (!isChanged) return unchanged(hasChanged);
         const forced = { released: all.flatMap((one) => one.released), removed: all.flatMap((one) => one.removed) };
         // The release has succeeded, even if the next holder can't be looked up.

@@ -3,6 +3,7 @@ import type { ScopeHandle } from '../../../engine/holding/scope-handle.js';
 import { elapsedSince } from '../../../shared/clock.js';
 import { LockBusyError, LockShutdownError } from '../../../shared/lock.errors.js';
 import { time } from '../../../shared/time.js';
+import { throwAsUncertain } from '../../../shared/uncertain.js';
 import { BRIEF_LOCK } from '../storage/brief-lock.js';
 import { withStart } from '../data/recorded-runs.js';
 import { isSameRecord, type TaskRecord } from '../data/task-record.js';
@@ -80,7 +81,14 @@ async function decideAndRecord(
   tickLock?.assertHeld();
   // Report before writing, so that a crash in between repeats a report instead of losing it.
   reporter.reportProblems(problems, reported);
-  const written = isSameRecord(record, state.record) ? record : await recorder.write(lock, record);
+  let written = record;
+  try {
+    if (!isSameRecord(record, state.record)) written = await recorder.write(lock, record);
+  } catch (error) {
+    // An earlier attempt may have recorded the start, and another node may then retry the run as abandoned.
+    if (due?.by) throwAsUncertain(error);
+    throw error;
+  }
   lock.assertHeld();
   if (leavesToOthers(parts, due)) {
     // The shutdown may have begun while an outage delayed the write, so undo the recorded start.

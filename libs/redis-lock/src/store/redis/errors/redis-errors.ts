@@ -188,6 +188,15 @@ export function isPermanentReply(error: unknown): boolean {
   return findKnownError(text)?.retryable === false;
 }
 
+/**
+ * Whether a forced release or an action on a task was refused, and so won't take effect. A missing connection isn't a
+ * refusal: its error says nothing about what was sent before.
+ */
+export function wasRefused(error: LockUnavailableError): boolean {
+  if (isPermanentReply(error)) return true;
+  return !error.mayHaveRun && (!error.retryable || explainRedisError(error.cause) !== undefined);
+}
+
 /** Whether the Redis user lacks a permission. */
 export function isDenied(error: unknown): boolean {
   return DENIED.test(unwrapScriptError(detailsOf(error)));
