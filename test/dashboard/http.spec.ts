@@ -163,6 +163,15 @@ describeWithRedis('The dashboard over HTTP', () => {
     expect([stalled.destroyed, stalled.writableEnded]).toEqual([true, false]);
   });
 
+  test('finds a lock by a key that is not in the URL, without a stream and on a read-only page', async () => {
+    const server = await fixture.server({ imports: [dashboard()] });
+    await fixture.lockElsewhere('订单:7');
+    const find = async (key: string) => server.get('/locks?find', { headers: { 'x-lock-key': key } });
+    expect((await find(encodeURIComponent('订单:7'))).json).toMatchObject({ key: '订单:7', held: 1 });
+    for (const key of ['free', 'x'.repeat(2_000)]) expect(await find(key)).toMatchObject({ status: 200, text: 'null' });
+    expect([(await find('%zz')).status, (await server.get('/locks?find')).status]).toEqual([400, 400]);
+  });
+
   test('records who force-released a lock', async () => {
     const by = ({ headers }: { headers: Record<string, string> }): string => headers['x-user'] ?? 'nobody';
     const server = await fixture.server({ imports: [dashboard({ actions: true, by })] });

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { describeWithRedis } from '../support/redis.js';
+import { describeWithRedis, describeWithRedisServer, newRedis } from '../support/redis.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, rowOf, textOf, untilCount } from './support/locks-page.js';
@@ -93,10 +93,14 @@ describeWithRedis('The list of locks', () => {
       await stream.until('the scan has ended', ({ locks }) => locks?.more);
       const listed = new Set(stream.frames.flatMap(({ locks }) => locks?.changed.map(({ key }) => key) ?? []));
       const unlisted = keys.find((key) => !listed.has(key)) ?? '';
+      const requested: string[] = [];
+      page.on('request', (request) => requested.push(new URL(request.url()).search));
       await page.getByRole('searchbox').fill(unlisted);
       expect(await textOf(rowOf(page, unlisted))).toMatch(/^order:\d+:paid order:<> 0 web-2/);
       await page.getByRole('searchbox').fill('order:none');
       await page.getByText('No listed lock matches the filter').waitFor();
+      // Behind a load balancer, a new stream would reach a server that has yet to scan.
+      expect(requested.filter((query) => /stream|order/.test(query))).toEqual([]);
     });
 
     test.each([
@@ -144,6 +148,25 @@ describeWithRedis('The list of locks', () => {
       await dialog.getByRole('button', { name: 'Release the lock' }).click();
       expect(await waiting).toBe('done');
       expect(await page.locator('main :is(img, script, b)').count()).toBe(0);
+    });
+  });
+});
+
+describeWithRedisServer('Until a long first scan ends, the page', () => {
+  const fixture = NestFixture.use();
+
+  describeWithBrowser('in a browser', (browser) => {
+    test('shows the totals and the processes that it has found so far', async () => {
+      const { url: connection } = await fixture.ownRedis();
+      const redis = newRedis(connection);
+      fixture.closeLater(() => redis.disconnect());
+      await redis.eval("for n = 1, 150000 do redis.call('set', 'cache:' .. n, '') end", 0);
+      const { url, locks } = await fixture.server({ imports: [dashboard()], lock: { connection } });
+      await Promise.all(Array.from({ length: 300 }, async (_, n) => locks.acquire(`order:${n}`, { ttl: '10m' })));
+      const page = await openLocks(browser, `${url}/locks`);
+      await page.getByRole('heading', { name: /^\d+ locks? held · .* \(still looking\)$/ }).waitFor();
+      await page.getByRole('link', { name: 'Processes' }).click();
+      expect(await textOf(page.getByRole('cell', { name: 'order:' }))).toMatch(/^≥\d+ order:/);
     });
   });
 });

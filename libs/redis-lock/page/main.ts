@@ -1,5 +1,7 @@
 import { render } from 'lit-html';
+import { findLock } from './data/actions.js';
 import { Connection } from './data/connection.js';
+import { KeyLookup } from './data/key-lookup.js';
 import { PageState } from './data/page-state.js';
 import { hrefOfFilter, keyToLookUp, readRoute } from './data/route.js';
 import { initLanguage } from './texts/index.js';
@@ -11,6 +13,7 @@ import { initTheme } from './views/theme.js';
 const REDRAW_DELAY_MS = 250;
 
 const state = new PageState();
+const lookup = new KeyLookup(findLock);
 let route = readRoute(location.hash);
 let now = 0;
 let redrawTimer: ReturnType<typeof setTimeout> | undefined;
@@ -27,7 +30,7 @@ function draw(): void {
   // Ages stop advancing while the data may be stale.
   const isStale = !connection.isLive || (route.view === 'locks' && state.listing === 'failed');
   if (!isStale || now === 0) now = Math.floor(state.now / 1_000) * 1_000;
-  const ui = { state, connection, route, now, filterBy, redraw: draw };
+  const ui = { state, connection, lookup, route, now, filterBy, redraw: draw };
   render(app(ui), document.body);
   document.title = title(ui);
   // A row that moves loses the focus.
@@ -41,18 +44,22 @@ function filterBy(filter: string): void {
   draw();
 }
 
-function listen(): void {
+/** The timer calls this, so that not every keystroke causes a request. */
+async function lookUpFilter(): Promise<void> {
   const key = keyToLookUp(route);
-  // Otherwise a user who returns to a lock would see its former holder.
-  if (state.open?.key !== key) state.open = undefined;
-  connection.listen(key);
+  const canRead = !document.hidden && connection.isLive && state.listing !== 'failed';
+  const before = lookup.get(key);
+  await lookup.update(canRead && key !== undefined && !state.locks.has(key) ? key : undefined);
+  if (lookup.get(key) !== before) requestAnimationFrame(draw);
 }
 
 function navigate(): void {
   // An open dialog belongs to the previous view.
   document.querySelector('dialog')?.close();
   route = readRoute(location.hash);
-  listen();
+  // Otherwise a user who returns to a lock would see its former holder.
+  if (state.open?.key !== route.key) state.open = undefined;
+  connection.listen(route.key);
   draw();
   document.querySelector('main')?.focus({ preventScroll: true });
   // The history entry stores the scroll position; see the `scrollend` listener below.
@@ -82,13 +89,12 @@ addEventListener('keydown', onKeydown);
 addEventListener('scrollend', () => history.replaceState({ scroll: scrollY }, ''));
 // Ages and leases change without a new frame. One timer updates all of them.
 setInterval(() => {
-  // A new filter is looked up here, and not at each keystroke.
-  listen();
   connection.check();
+  void lookUpFilter();
   // Nothing is drawn in a hidden tab, but its title may bring the user back.
   if (document.hidden) document.title = title({ state, now: state.now });
   else redrawTimer ??= setTimeout(() => requestAnimationFrame(draw));
 }, 1_000);
-listen();
+connection.listen(route.key);
 // Drawn in a separate task, since this one has already spent time loading the number and time formats.
 setTimeout(draw);

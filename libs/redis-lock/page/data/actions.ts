@@ -1,10 +1,15 @@
-import type {
-  ErrorResponse,
-  ReleaseResponse,
-  ReleaseRequest,
-  TaskRequest,
-  TaskResponse,
+import {
+  KEY_HEADER,
+  type ErrorResponse,
+  type ReleaseResponse,
+  type ReleaseRequest,
+  type TaskRequest,
+  type TaskResponse,
 } from '../../src/dashboard/actions.js';
+import type { LockRow } from '../../src/dashboard/frames.js';
+
+/** A look-up may occupy the browser's last free connection, so it gives up after this long. */
+const FIND_TIMEOUT_MS = 5_000;
 
 /** The server may have taken the action, or may still take it. The message is the reason, if one is known. */
 export class UnknownOutcome extends Error {}
@@ -20,12 +25,25 @@ export const release = async (request: ReleaseRequest, signal: AbortSignal): Pro
 export const controlTask = async (request: TaskRequest, signal: AbortSignal): Promise<TaskResponse> =>
   post(request, signal);
 
+/** Reads the lock that has exactly this key. Resolves to null if there is none, and rejects if that's unknown. */
+export async function findLock(key: string): Promise<LockRow | null> {
+  const response = await fetch(urlOf('find'), {
+    headers: { [KEY_HEADER]: encodeURIComponent(key) },
+    cache: 'no-store',
+    signal: AbortSignal.timeout(FIND_TIMEOUT_MS),
+  });
+  if (!response.ok) throw new Error(`HTTP ${response.status}`);
+  return (await response.json()) as LockRow | null;
+}
+
+/** The URL is absolute, because `fetch` rejects a relative one if the page's own URL contains credentials. */
+const urlOf = (query: string): string => `${location.origin}${location.pathname}?${query}`;
+
 async function post<Result>(request: ReleaseRequest | TaskRequest, signal: AbortSignal): Promise<Result> {
   const noReply = (): never => {
     throw new UnknownOutcome();
   };
-  // The URL is absolute, because `fetch` rejects a relative one if the page's own URL contains credentials.
-  const response = await fetch(`${location.origin}${location.pathname}?`, {
+  const response = await fetch(urlOf(''), {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify(request),

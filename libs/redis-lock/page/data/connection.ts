@@ -41,7 +41,7 @@ export class Connection {
   /** Streams all locks, and the details of one of them if there is a key. */
   listen(key: string | undefined): void {
     const query = key === undefined ? '?stream' : `?stream&lock=${encodeURIComponent(key.toWellFormed())}`;
-    if (query === this.#query) return;
+    if (this.#source && query === this.#query) return;
     this.#query = query;
     this.#open();
   }

@@ -26,12 +26,12 @@ describe('route', () => {
   });
 
   test.each([
-    ['#/lock/order%3A7', 'order:7'],
+    ['#/lock/order%3A7', undefined],
     ['#/?filter=%20order%3A7', 'order:7'],
     ['#/', undefined],
     ['#/tasks?filter=report', undefined],
     [hrefOfFilter('订'.repeat(342)), undefined],
-  ])('looks up a lock, or a filter that can be a key (%#)', (hash, key) => {
+  ])('looks up a filter that can be a key (%#)', (hash, key) => {
     expect(keyToLookUp(readRoute(hash))).toBe(key);
   });
 

@@ -29,9 +29,9 @@ export function readRoute(hash: string): Route {
 /** The longest key, in bytes of UTF-8. */
 const MAX_KEY_BYTES = 1_024;
 
-/** The key that the server is to look up: the open lock, or a filter, which may be the key of an unlisted lock. */
-export function keyToLookUp({ view, key, filter }: Route): string | undefined {
-  if (view !== 'locks') return key;
+/** The filter of the locks, if it may be the key of one that isn't listed. */
+export function keyToLookUp({ view, filter }: Route): string | undefined {
+  if (view !== 'locks') return undefined;
   const wanted = filter.trim().toWellFormed();
   return wanted === '' || new TextEncoder().encode(wanted).length > MAX_KEY_BYTES ? undefined : wanted;
 }

@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { LockRow } from '../../src/dashboard/frames.js';
-import { fitsTemplate } from '../../src/dashboard/templates.js';
+import { filterLocks } from '../data/lock-filter.js';
 import { heldFor, waitedFor } from '../data/long-waits.js';
 import { keyToLookUp } from '../data/route.js';
 import { text } from '../texts/index.js';
@@ -28,7 +28,7 @@ let pointedAt = -Infinity;
 export function locksView(ui: Ui): TemplateResult {
   const { state, now } = ui;
   const known = knownLocks(ui);
-  const found = filtered(known, ui.route.filter);
+  const found = filterLocks(known, ui.route.filter, processName);
   const rows = inOrder(found, now).slice(0, Math.min(rowLimit, order.length + ROWS_PER_FRAME));
   if (rows.length < Math.min(rowLimit, found.length)) requestAnimationFrame(ui.redraw);
   order = rows.map(({ key }) => key);
@@ -64,15 +64,14 @@ export function locksView(ui: Ui): TemplateResult {
 }
 
 /** The listed locks, and the one whose key is the filter, which the list may lack. */
-function knownLocks({ state: { locks, open }, route }: Ui): readonly LockRow[] {
-  const isLocked = open && !open.isStale && (open.held > 0 || open.restsUntil !== undefined || open.handedOff);
-  const isUnlisted = isLocked && open.key === keyToLookUp(route) && !locks.has(open.key);
-  return isUnlisted ? [open, ...locks.values()] : [...locks.values()];
+function knownLocks({ state: { locks }, lookup, route }: Ui): readonly LockRow[] {
+  const found = lookup.get(keyToLookUp(route));
+  return found && !locks.has(found.key) ? [found, ...locks.values()] : [...locks.values()];
 }
 
-function whyEmpty({ state, route }: Ui): string {
+function whyEmpty({ state, lookup, route }: Ui): string {
   const key = keyToLookUp(route);
-  if (key !== undefined && state.open?.key !== key) return text.findingLocks;
+  if (state.more && key !== undefined && lookup.get(key) === undefined) return text.findingLocks;
   if (state.locks.size === 0) return text.noLocks;
   return state.more ? text.noListedMatch : text.noMatch;
 }
@@ -80,16 +79,6 @@ function whyEmpty({ state, route }: Ui): string {
 function showMore(ui: Ui): void {
   rowLimit += PAGE_SIZE;
   ui.redraw();
-}
-
-function filtered(rows: readonly LockRow[], filter: string): readonly LockRow[] {
-  const wanted = filter.trim().toLowerCase();
-  if (wanted === '') return rows;
-  return rows.filter(
-    ({ key, template, holders }) =>
-      [key, template, ...holders.map(processName)].some((words) => words.toLowerCase().includes(wanted)) ||
-      fitsTemplate(key.toLowerCase(), wanted),
-  );
 }
 
 function inOrder(rows: readonly LockRow[], now: number): readonly LockRow[] {

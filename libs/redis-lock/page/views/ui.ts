@@ -1,4 +1,5 @@
 import type { Connection } from '../data/connection.js';
+import type { KeyLookup } from '../data/key-lookup.js';
 import type { PageState } from '../data/page-state.js';
 import type { Route } from '../data/route.js';
 
@@ -6,6 +7,7 @@ import type { Route } from '../data/route.js';
 export interface Ui {
   readonly state: PageState;
   readonly connection: Connection;
+  readonly lookup: KeyLookup;
   readonly route: Route;
   /** The server's time in whole seconds, so that an unchanged row is rendered at most once a second. */
   readonly now: number;

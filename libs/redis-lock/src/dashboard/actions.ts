@@ -30,6 +30,12 @@ export interface TaskResponse {
   readonly started?: { readonly host: string; readonly pid: number };
 }
 
+/**
+ * The header of a GET of `?find`, with a URL-encoded key. The response is that lock's row, or null. The key is whatever
+ * a user has typed, so it stays out of the URL, and thereby out of access logs.
+ */
+export const KEY_HEADER = 'x-lock-key';
+
 /** Precedes the name of the server's process where it stands in for a user's name. The page translates it. */
 export const DASHBOARD_ON = 'the lock dashboard on ';
 

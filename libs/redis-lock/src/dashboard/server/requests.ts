@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { ReleaseRequest, TaskRequest } from '../actions.js';
+import { KEY_HEADER, type ReleaseRequest, type TaskRequest } from '../actions.js';
 import { parseJson } from '../../shared/parse-json.js';
 
 /** An error that is sent to the page with its status and message. */
@@ -62,6 +62,20 @@ export async function readAction(request: IncomingMessage, parsed: unknown): Pro
     default:
       throw new HttpError(400, 'The body must have "action": "release", "run", "pause" or "resume".');
   }
+}
+
+/**
+ * Reads the key that the page looks up.
+ * @throws HttpError
+ */
+export function readKey({ headers }: IncomingMessage): string {
+  try {
+    const key = headers[KEY_HEADER];
+    if (typeof key === 'string') return decodeURIComponent(key);
+  } catch {
+    // It isn't URL-encoded.
+  }
+  throw new HttpError(400, `The header "${KEY_HEADER}" must have a URL-encoded key.`);
 }
 
 function isOptionalText(value: unknown): value is string | undefined {
