@@ -110,4 +110,19 @@ describeWithRedis('A locked job of @nestjs/schedule', () => {
     expect(await interval.promise).toBe('scheduler:interval');
     expect(await timeout.promise).toBe('timeout');
   });
+
+  test('follows the topmost of @Cron and @Interval, as the scheduler does', async () => {
+    const start = async (upper: MethodDecorator, lower: MethodDecorator) => {
+      class Reports {
+        @upper
+        @lower
+        @CronLocked('report', { attempts: 2 })
+        async write(): Promise<void> {}
+      }
+      return fixture.module({ imports: [ScheduleModule.forRoot()], providers: [Reports] });
+    };
+    const registry = (await start(Cron(NEVER), Interval(60_000))).get(SchedulerRegistry);
+    expect([registry.getCronJobs().size, registry.getIntervals()]).toEqual([1, []]);
+    await expect(start(Interval(60_000), Cron(NEVER))).rejects.toThrow('need a cron schedule');
+  });
 });
