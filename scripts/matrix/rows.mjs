@@ -231,6 +231,21 @@ export const hookOrderRow = {
   packages: { '@nestjs/common': '12.7.2', '@nestjs/core': '12.7.0', '@nestjs/testing': '12.6.3' },
 };
 
+export const tsRestRow = {
+  name: 'ts-rest',
+  what: 'Locks on the handlers of ts-rest, on Nest 11, the newest that it accepts',
+  reduced: IS_FULL_RUN,
+  packages: {
+    '@nestjs/common': nest11['@nestjs/core'] ?? '',
+    '@nestjs/core': nest11['@nestjs/core'] ?? '',
+    '@ts-rest/core': '3.52.1',
+    '@ts-rest/nest': '3.52.1',
+    zod: '3.25.76',
+    ...common,
+    ...ioredis5,
+  },
+};
+
 export const instrumentedRow = {
   name: 'instrumented',
   what: 'The specs of Nest applications and transactions, with the proxies of @nestjs/observe',

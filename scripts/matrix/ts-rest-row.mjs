@@ -1,0 +1,17 @@
+import { readFile } from 'node:fs/promises';
+import { withRedis } from './running-app.mjs';
+
+/**
+ * Checks that a lock which would end before the work of a ts-rest handler is refused.
+ *
+ * @param {import('./rows.mjs').PlainRow} row
+ * @param {import('./project.mjs').Project} project
+ * @param {import('./sources.mjs').Sources} sources
+ */
+export async function tryTsRest({ packages }, project, { tarball }) {
+  project.write('refusals.cjs', await readFile(new URL('ts-rest/refusals.cjs', import.meta.url), 'utf8'));
+  await project.install(packages, tarball);
+  await withRedis(async (url) => {
+    await project.run(process.execPath, ['refusals.cjs'], { REDIS_URL: url });
+  });
+}
