@@ -142,6 +142,22 @@ describe('An idempotent call whose result releases its lock', () => {
     expect(await shipping).toEqual({ ran: true, value: 'shipped' });
   });
 
+  test('retries that attempt after a lost connection', async () => {
+    const client = await start();
+    await client.idempotent('order', () => 'paid');
+    const calls = [client.idempotent('order', () => 'again'), client.tryRun('order', () => 'shipped')];
+    setTimeout(fixture.stopServers(), 10);
+    expect(await Promise.all(calls)).toEqual(['paid', { ran: true, value: 'shipped' }]);
+  });
+
+  test('does not count a repeat as a waiter', async () => {
+    const client = await start();
+    await client.idempotent('order', () => 'paid');
+    const ship = async (): Promise<string> => client.run('order', () => 'shipped', { maxWaiters: 2 });
+    const calls = [client.idempotent('order', () => 'again'), ship(), ship()];
+    expect(await Promise.all(calls)).toEqual(['paid', 'shipped', 'shipped']);
+  });
+
   test('fails that attempt in an outage, although the call before it goes on waiting', async () => {
     const client = await start();
     const restart = fixture.stopServers();
