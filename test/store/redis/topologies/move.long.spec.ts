@@ -61,7 +61,9 @@ describeWithRedisServer('When the address moves to another Redis and the old one
     new Reporter(plain as never);
     const frames: Frame[] = [];
     const send = (text: string): number => frames.push(JSON.parse(text) as Frame);
-    fixture.closeLater(new LiveFeed(node() as never).add({ key: undefined, send }));
+    const feed = new LiveFeed(node() as never);
+    feed.add({ key: undefined, send });
+    fixture.closeLater(() => feed.stop());
     const crowd = new Crowd([plain, replicated], ['stock'], 2);
     fixture.closeLater(async () => crowd.stop());
     await crowd.more(50);
