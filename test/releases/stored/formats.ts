@@ -4,7 +4,7 @@ export interface Format {
   readonly hasNewDatabase?: boolean;
 }
 
-/** The commits that introduced a data format, oldest first, as in docs/upgrading.md. */
+/** The commits that introduced a data format, oldest first, as in test/README.md. */
 export const FORMATS: readonly Format[] = [
   { commit: '8073787178b15f018ffbeb8b8b145ad6751d4e3b', hasNewDatabase: true },
   { commit: '8f68022541bad5fcf530867e358c36555c648894', hasNewDatabase: true },
@@ -15,6 +15,7 @@ export const FORMATS: readonly Format[] = [
   { commit: '767d4c2ca46a789264453b36e8568217d7c6f284' },
   { commit: 'c8c93ecfadd06ee95382e5f8e891f3ffe2f5798e' },
   { commit: 'b752980e1379e9254e054f91d4a62e8b8737566e' },
+  { commit: 'ac4c6253fecbd4212e0b888cc38a796f667ca282' },
 ];
 
 /** Whether `commit` stores what the commit `first` introduced. Both may be short hashes. */

@@ -1,5 +1,6 @@
 // What the capture and the spec have to agree on.
-import { Exclude } from 'class-transformer';
+import 'reflect-metadata';
+import { Exclude, Type } from 'class-transformer';
 import { CronJob } from 'cron';
 
 /** As anonymous.mjs sets it. */
@@ -47,6 +48,19 @@ export const TYPED_RESULT = { at: [new Date(MONDAY)], customer: new Customer(), 
 
 /** Its paths would be far longer than its JSON. */
 export const LINKED_RESULT = { ['k'.repeat(1_000)]: Array.from({ length: 70 }, () => new Date(MONDAY)) };
+
+class Transfer {
+  iban = 'DE89';
+}
+
+class Wallet {
+  means = new Transfer();
+}
+const discriminator = { property: 'kind', subTypes: [{ name: 'transfer', value: Transfer }] };
+Type(() => Object, { discriminator })(Wallet.prototype, 'means');
+
+/** Only a discriminator names the class of its field. */
+export const SUBTYPED_RESULT = new Wallet();
 
 export const BUYERS = [1, 2, 2 ** 31 - 1];
 export const CATALOGUE = { items: [{ id: 1, name: '茶 🍵', cents: 450 }] };

@@ -227,6 +227,13 @@ function libraryTests(name: string): void {
       });
     }
 
+    if (has('ac4c625')) {
+      test('a result gets the subtype back that a discriminator names', async () => {
+        const wallet = await locks.idempotent('result:subtyped', () => ({}));
+        expect(instanceToPlain(wallet)).toEqual({ means: { iban: 'DE89', kind: 'transfer' } });
+      });
+    }
+
     test.each(['tooLarge', 'notJson'])('a call whose result was %s counts as done', async (reason) => {
       await expect(locks.idempotent(`result:${reason}`, () => 'ran again')).rejects.toMatchObject({ reason });
     });
