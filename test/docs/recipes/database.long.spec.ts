@@ -120,9 +120,13 @@ describeWithMariadb("The manual's", () => {
           Wallet,
           [2, 3].map((id) => ({ id, balance: 0 })),
         );
-        const recipe = await importRecipe<{ Transfers: Type<Transfers> }>('docs/lock-types.md', 'class Transfers', {
-          given: { dataSource: manager.connection, Wallet, LedgerEntry, checkForFraud: race.slowWork },
-        });
+        const recipe = await importRecipe<{ Transfers: Type<Transfers> }>(
+          'docs/lock-type-reference.md',
+          'class Transfers',
+          {
+            given: { dataSource: manager.connection, Wallet, LedgerEntry, checkForFraud: race.slowWork },
+          },
+        );
         const providers = [recipe.Transfers];
         banks = await twoNodes(async () => (await fixture.module({ providers })).get(recipe.Transfers));
       });

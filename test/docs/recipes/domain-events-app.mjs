@@ -1,4 +1,5 @@
-// The Nest module around the blocks of docs/domain-events.md, for the spec and for the process that it kills.
+// The Nest module around the blocks of docs/domain-events.md and docs/outbox.md, for the spec and for the process
+// that it kills.
 import { ClsPluginTransactional } from '@nestjs-cls/transactional';
 import { TransactionalAdapterTypeOrm } from '@nestjs-cls/transactional-adapter-typeorm';
 import { EventEmitterModule } from '@nestjs/event-emitter';

@@ -32,11 +32,11 @@ describeWithMariadb('The guide to domain events:', () => {
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    const load = async <Exports>(name: string): Promise<Exports> =>
-      import(await folder.write(`${name}.js`, compile(blockOf('docs/domain-events.md', `// ${name}.ts`))));
+    const load = async <Exports>(name: string, page = 'docs/domain-events.md'): Promise<Exports> =>
+      import(await folder.write(`${name}.js`, compile(blockOf(page, `// ${name}.ts`))));
     shipping = await load('shipping');
     direct = await load('orders');
-    outbox = await load('outbox');
+    outbox = await load('outbox', 'docs/outbox.md');
   });
   afterAll(async () => folder[Symbol.asyncDispose]());
 

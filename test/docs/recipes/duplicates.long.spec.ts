@@ -1,8 +1,11 @@
 import { beforeEach, expect, test } from '@jest/globals';
 import { UnprocessableEntityException, type Type } from '@nestjs/common';
+import { ScheduleModule } from '@nestjs/schedule';
+import { LockService } from 'nestjs-redis-lock';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
+import { waitFor } from '../../support/wait-for.js';
 import { Race, twoNodes } from './race.js';
 import { importRecipe } from './recipe.js';
 import { deliver, importConsumer, orderInvoice } from './queue-recipes.js';
@@ -33,6 +36,27 @@ describeWithRedis('With a duplicate on another node, at once and afterwards,', (
     expect(booked).toEqual([7]);
   });
 
+  test('two runs of the billing task charge a customer once, although the first has lost its lock', async () => {
+    const invoices: number[] = [];
+    const given = {
+      findUnbilled: async () => [7],
+      hasInvoice: async () => invoices.length > 0,
+      charge: book,
+      saveInvoice: async (id: number) => void invoices.push(id),
+    };
+    const { Billing } = await importRecipe<{ Billing: Type }>('docs/scheduled-tasks.md', 'class Billing', { given });
+    const [one, other] = await twoNodes(async () =>
+      (await fixture.module({ imports: [ScheduleModule.forRoot()], providers: [Billing] })).get(LockService),
+    );
+    const bill = async (locks: LockService) => locks.runTask('billing', { tick: '2026-03-01T01:00Z' });
+    const finishFirst = await race.pause(async () => bill(one));
+    await race.loseLock('scheduler:billing');
+    const second = bill(other);
+    await waitFor(async () => fixture.redis.exists(`${fixture.redisKey('customer:7')}:queue`));
+    expect(await finishFirst()).toMatchObject({ code: 'LOCK_LOST' });
+    expect([await second, booked, invoices]).toEqual([expect.objectContaining({ ran: true }), [7], [7]]);
+  });
+
   test('the webhook ships once', async () => {
     const { Payments, WebhooksController } = await importRecipe<{ Payments: Type; WebhooksController: Type }>(
       'docs/idempotent.md',
@@ -52,7 +76,7 @@ describeWithRedis('With a duplicate on another node, at once and afterwards,', (
     type Row = { accountId: number; amount: number };
     const { Imports } = await importRecipe<{
       Imports: Type<{ run(userId: number, importId: string, rows: Row[]): Promise<void> }>;
-    }>('docs/idempotent.md', 'class Imports', {
+    }>('docs/idempotency-reference.md', 'class Imports', {
       given: { credit: book },
       replace: ["Id>')\n  private", "Id>', { wait: 0 })\n  private"],
     });

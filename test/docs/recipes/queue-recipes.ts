@@ -42,7 +42,7 @@ export async function deliver(consumer: Consumer): Promise<string | undefined> {
 export async function orderInvoice(locks: LockClient, book: () => Promise<unknown>) {
   let job: unknown;
   const queue = { add: async (_name: string, data: unknown) => (job = data) };
-  const recipe = await importRecipe<{ Invoices: Type<Invoices> }>('docs/lock-types.md', 'class Invoices', {
+  const recipe = await importRecipe<{ Invoices: Type<Invoices> }>('docs/lock-type-reference.md', 'class Invoices', {
     given: { queue, book },
     replace: ['console.log', 'book'],
   });

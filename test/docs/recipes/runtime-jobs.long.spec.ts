@@ -42,7 +42,7 @@ describe('A job that is created at runtime', () => {
   const cronJobs: Record<string, Example> = {
     "the guide's cron job": async (locks, work) => {
       const recipe = await importRecipe<{ schedule(locks: LockClient, name: string, work: Work): CronJob }>(
-        'docs/scheduled-tasks.md',
+        'docs/task-reference.md',
         'locks.guard',
         { given: { console } },
       );

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import type { Type } from '@nestjs/common';
 import { ScheduleModule } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
@@ -77,6 +77,64 @@ test("another node exports the same day after the first one's crash", async () =
   first.crash();
   await jest.advanceTimersByTimeAsync(20 * MINUTE);
   expect(exported).toEqual(['Exporting up to 2030-03-01T01:00:00.000Z, attempt 2']);
+});
+
+describe('The task that bills 40 customers', () => {
+  const CUSTOMERS = Array.from({ length: 40 }, (_, id) => id);
+  const EACH_ONCE = CUSTOMERS.map((id) => `bill:${id}:${TICK}`).sort();
+
+  /** Starts two nodes, of which the first takes the tick. A charge takes two minutes, and fails once for `failing`. */
+  async function startBilling(failing: number[], replace?: [RegExp, string]) {
+    const willFail = new Set(failing);
+    const invoices: number[] = [];
+    const charges: string[] = [];
+    const attempts: { billed: number; inProgress: number }[] = [];
+    const given = {
+      findUnbilled: async () => {
+        attempts.push({ billed: invoices.length, inProgress: charges.length - invoices.length });
+        return CUSTOMERS.filter((id) => !invoices.includes(id));
+      },
+      hasInvoice: async (id: number) => invoices.includes(id),
+      saveInvoice: async (id: number) => void invoices.push(id),
+      charge: async (id: number, key: string) => {
+        if (willFail.delete(id)) throw new Error('The provider answered 502');
+        charges.push(key);
+        await sleep(2 * MINUTE);
+      },
+    };
+    const { Billing } = await importRecipe<{ Billing: Type }>('docs/scheduled-tasks.md', 'class Billing', {
+      given,
+      ...(replace && { replace }),
+    });
+    const { locks } = await startNode(Billing);
+    await jest.advanceTimersByTimeAsync(2_000);
+    await startNode(Billing);
+    return { locks, charges, attempts };
+  }
+
+  test('retries only the customer that failed, once all others are done', async () => {
+    const { locks, charges, attempts } = await startBilling([3]);
+    await jest.advanceTimersByTimeAsync(30 * MINUTE);
+    expect(attempts.slice(1)).toEqual([{ billed: 39, inProgress: 0 }]);
+    expect(charges.sort()).toEqual(EACH_ONCE);
+    const [task] = await locks.listTasks();
+    expect([task?.health.state, task?.lastFailure?.error]).toEqual(['ok', expect.stringContaining('answered 502')]);
+  });
+
+  test('would run beside its retry with a plain Promise.all', async () => {
+    const { attempts } = await startBilling([3], [/lock\.assertHeld\(\);(.*)Promise\.allSettled/s, '$1Promise.all']);
+    await jest.advanceTimersByTimeAsync(6 * MINUTE);
+    expect(attempts.slice(1)).toEqual([{ billed: 10, inProgress: 5 }]);
+  });
+
+  test('charges everybody once if the retry starts beside a run that has lost its lock', async () => {
+    const { locks, charges, attempts } = await startBilling([]);
+    await locks.forceRelease('scheduler:billing');
+    await jest.advanceTimersByTimeAsync(40 * MINUTE);
+    expect(charges.sort()).toEqual(EACH_ONCE);
+    expect((await locks.listTasks())[0]?.health.state).toBe('ok');
+    expect(attempts[1]).toEqual({ billed: 0, inProgress: 5 });
+  });
 });
 
 test.each([
