@@ -92,14 +92,14 @@ const BEYOND_LIMITS: [
 ][] = [
   [
     'admits one waiter too few',
-    '&& waiting >= settings.maxWaiters',
-    '&& waiting + 1 >= settings.maxWaiters',
+    '&& queue.waiterCount >= settings.maxWaiters',
+    '&& queue.waiterCount + 1 >= settings.maxWaiters',
     /gets LockBusyError/,
     1,
   ],
   [
     'calls a free key busy',
-    'if (!isCrowded && !(isBusy && settings.waitMs === 0))',
+    'if (!isCrowded && !(queue.isBusy && settings.waitMs === 0))',
     'if (!isCrowded && settings.waitMs !== 0)',
     /gets LockBusyError/,
     114,
@@ -198,8 +198,8 @@ const BEYOND_LIMITS: [
   ],
   [
     'retries a single attempt too late',
-    'retryMs)).nextDelayMs(failure);',
-    'retryMs)).nextDelayMs(failure) && 2_100;',
+    'return this.retryPolicy.nextDelayMs(reason);',
+    'return this.retryPolicy.nextDelayMs(reason) && 2_100;',
     /ms too long/,
     12,
   ],

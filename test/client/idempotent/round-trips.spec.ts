@@ -167,6 +167,34 @@ describe('An idempotent call whose result releases its lock', () => {
     expect(await paying).toBe('paid');
   });
 
+  test('does not count a fair repeat as a waiter', async () => {
+    const client = await start();
+    await client.idempotent('order', () => 'paid');
+    const options = { fair: true, maxWaiters: 1 };
+    const calls = [client.idempotent('order', () => 'again', options), client.run('order', () => 'shipped', options)];
+    expect(await Promise.all(calls)).toEqual(['paid', 'shipped']);
+  });
+
+  test('gives that attempt the key before a later fair caller', async () => {
+    const client = await start();
+    await client.idempotent('order', () => 'paid');
+    const calls = [
+      client.idempotent('order', () => 'again'),
+      client.run('order', () => 'shipped', { wait: 0 }),
+      client.run('order', () => 'billed', { fair: true }),
+    ];
+    expect(await Promise.all(calls)).toEqual(['paid', 'shipped', 'billed']);
+  });
+
+  test.each([0, '1m'] as const)('fails that attempt within 4 s if the call before it has wait: %s', async (wait) => {
+    const client = await start();
+    fixture.stopServers();
+    const paying = client.idempotent('order', () => 'paid', { wait }).catch(() => undefined);
+    const shipping = client.tryRun('order', () => 'shipped').catch((error: unknown) => error);
+    expect(await Promise.race([shipping, fixture.sleep(4_000)])).toMatchObject({ code: 'LOCK_UNAVAILABLE' });
+    await paying;
+  });
+
   test.each([{ mode: 'read' }, { permits: 2 }] as const)(
     'gives a repeat its result inside %j on its key',
     async (share) => {

@@ -4,7 +4,7 @@ import type { Skipped } from '../rules/model.js';
 
 const REMEDY =
   'The task was called outside its schedule, and did not run. Use runTask, which tells you whether it ran. If a job ' +
-  'calls it for each tenant, only the first call runs: loop inside the task instead.';
+  'calls it for each tenant, only one call runs: loop inside the task instead.';
 
 /** The errors of skipped calls, as opposed to those of their work. */
 const refusals = new WeakSet<object>();

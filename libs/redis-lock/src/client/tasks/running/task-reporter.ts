@@ -74,7 +74,7 @@ export class TaskReporter {
         `${called} was called outside its schedule and did not run, because ${reason}. Use runTask, which tells you ` +
           'whether it ran, instead of a direct call or "runOnInit". If a second job calls the task, remove that job. ' +
           'A class in the providers of two modules, or a second ScheduleModule.forRoot(), makes such a job. ' +
-          'If a job calls it for each tenant, only the first call runs: loop inside the task instead.',
+          'If a job calls it for each tenant, only one call runs: loop inside the task instead.',
       );
     }
     locks.engine.monitor.notify((all) => all.taskDue?.({ template, outcome: 'skipped', code }));
