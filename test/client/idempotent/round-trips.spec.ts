@@ -1,4 +1,5 @@
 // The command that stores a result also releases its lock, so its loss or delay leaves two things in doubt.
+import { holdLocks } from 'nestjs-redis-lock/core';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock/core';
@@ -193,6 +194,41 @@ describe('An idempotent call whose result releases its lock', () => {
     const shipping = client.tryRun('order', () => 'shipped').catch((error: unknown) => error);
     expect(await Promise.race([shipping, fixture.sleep(4_000)])).toMatchObject({ code: 'LOCK_UNAVAILABLE' });
     await paying;
+  });
+
+  test('waits for another process ahead of later callers, in one place with them', async () => {
+    const client = await start();
+    const lock = await fixture.client().acquire('order');
+    const order: string[] = [];
+    const calls = [
+      client.idempotent('order', () => order.push('paid')),
+      client.run('order', () => order.push('shipped')),
+    ];
+    await fixture.sleep(100);
+    expect((await client.inspect('order')).waiters).toHaveLength(1);
+    await lock.release();
+    await Promise.all(calls);
+    expect(order).toEqual(['paid', 'shipped']);
+  });
+
+  test('keeps out a local caller that has asked beside it, also if Redis loses the lock', async () => {
+    const client = await start();
+    const steps: string[] = [];
+    const pay = async (): Promise<void> => {
+      await fixture.sleep(100);
+      await fixture.client().forceRelease('order');
+      await fixture.sleep(3_000);
+      steps.push('paid');
+    };
+    await Promise.allSettled([client.idempotent('order', pay), client.run('order', () => steps.push('shipped'))]);
+    expect(steps).toEqual(['paid', 'shipped']);
+  });
+
+  test('gives a fair repeat the result that waits for the end of its own transaction', async () => {
+    const client = await start();
+    const pay = async (result: string): Promise<string> =>
+      client.idempotent('order', () => result, { fair: true, reentrant: false });
+    expect(await holdLocks(async () => [await pay('paid'), await pay('again')])).toEqual(['paid', 'paid']);
   });
 
   test.each([{ mode: 'read' }, { permits: 2 }] as const)(
