@@ -206,6 +206,7 @@ describe('An idempotent call whose result releases its lock', () => {
     ];
     await fixture.sleep(100);
     expect((await client.inspect('order')).waiters).toHaveLength(1);
+    expect(client.stats().templates.reduce((sum, { waiting }) => sum + waiting, 0)).toBe(2);
     await lock.release();
     await Promise.all(calls);
     expect(order).toEqual(['paid', 'shipped']);
@@ -222,6 +223,28 @@ describe('An idempotent call whose result releases its lock', () => {
     };
     await Promise.allSettled([client.idempotent('order', pay), client.run('order', () => steps.push('shipped'))]);
     expect(steps).toEqual(['paid', 'shipped']);
+  });
+
+  test('gives parallel repeats their result inside a fair lock on their key', async () => {
+    const client = await start();
+    const pay = async (): Promise<string> => client.idempotent('order', () => 'paid', { wait: 0 });
+    await pay();
+    expect(await client.run('order', async () => Promise.all([pay(), pay()]), { fair: true })).toEqual([
+      'paid',
+      'paid',
+    ]);
+  });
+
+  test('retries an attempt that comes while a repeat waits for a lost connection', async () => {
+    const client = await start();
+    await client.idempotent('order', () => 'paid');
+    const paying = client.idempotent('order', () => 'again');
+    setTimeout(fixture.stopServers(), 60);
+    await fixture.sleep(15);
+    expect(await Promise.all([paying, client.tryRun('order', () => 'shipped')])).toEqual([
+      'paid',
+      { ran: true, value: 'shipped' },
+    ]);
   });
 
   test('gives a fair repeat the result that waits for the end of its own transaction', async () => {
