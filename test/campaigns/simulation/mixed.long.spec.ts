@@ -121,7 +121,7 @@ const BEYOND_LIMITS: [
   [
     'notices an abort late',
     'this.removeAbortListener = onAbort(signal, abort);',
-    'this.removeAbortListener = onAbort(signal, () => deadlines.schedule(200, abort));',
+    'this.removeAbortListener = onAbort(signal, () => this.deadlines.schedule(200, abort));',
     /ms too long/,
     1,
   ],
@@ -319,7 +319,7 @@ const BEYOND_LIMITS: [
   [
     'fails a nested call that needs no command',
     'if (renew && !isLonger) return;',
-    'if (renew && !isLonger) return this.keeper.commands.extendOnce(hold, ttlMs);',
+    'if (renew && !isLonger) return this.deps.keeper.commands.extendOnce(hold, ttlMs);',
     /gets LockUnavailableError/,
     51,
   ],
@@ -328,7 +328,7 @@ const BEYOND_LIMITS: [
     'if not held then return -1 end length =',
     'if not held then return tonumber(length) end length =',
     /: overlap: /,
-    1,
+    274,
     'single',
   ],
   [
@@ -336,7 +336,7 @@ const BEYOND_LIMITS: [
     "redis.call('PEXPIRE', KEYS[members], ARGV[2])",
     "redis.call('PEXPIRE', KEYS[members], 8000)",
     /: left behind: .*:members/,
-    1_638,
+    3_315,
     'single',
   ],
   [
@@ -350,7 +350,7 @@ const BEYOND_LIMITS: [
 
 describe('A simulation with mixed calls', () => {
   for (const [what, seed] of inFullRun([
-    ['the members hash of a deleted lock', 1_638],
+    ['the members hash of a deleted lock', 3_315],
     ["a closed client's release that waits for the store", 6_311],
     ['the lapsed grant of a client that has closed during a fault', 20_903_582],
     ['an extension that is in flight when its client closes', 32_006_276],
