@@ -80,6 +80,8 @@ describeWithRedis('The dashboard', () => {
       const page = await openLocks(browser, `${url}/locks`);
       await open(page, 'Processes');
       const other = rowOf(page, 'web-2 (pid 411)').filter({ hasText: 'order:7' });
+      // Until the first scan ends, the counts are lower bounds.
+      await other.filter({ hasNotText: '≥' }).waitFor();
       expect(await textOf(other)).toBe('web-2 (pid 411) not reporting 1 order:7 0');
       const here = rowOf(page, HERE).filter({ hasText: 'report' }).filter({ hasText: 'order:7' });
       expect(await textOf(here)).toMatch(/ for \d+s 1 report 1 order:7$/);

@@ -14,10 +14,10 @@ interface Proof extends Rule {
 
 const proofs: Proof[] = [
   { ...RULES.onlyOwnersRelease, violation: 'overlap' },
-  { ...RULES.onlyOwnersReleaseAlone, seed: 60, violation: 'overlap' },
+  { ...RULES.onlyOwnersReleaseAlone, seed: 89, violation: 'overlap' },
   { ...RULES.leaseEnds, seed: 61, violation: 'overlap' },
-  { ...RULES.leaseCountsFromBefore, seed: 244, violation: 'overlap' },
-  { ...RULES.freshMembers, violation: 'overlap' },
+  { ...RULES.leaseCountsFromBefore, seed: 329, violation: 'overlap' },
+  { ...RULES.freshMembers, seed: 3, violation: 'overlap' },
   { ...RULES.grantGivesNoTime, violation: 'overlap' },
   {
     rule: 'a granted lock lasts for its ttl, and not only for the time of its grant',
@@ -39,6 +39,7 @@ const proofs: Proof[] = [
   {
     rule: 'a batch takes only locks that are free',
     patch: { find: "or redis.call('EXISTS', unpack(keys, 2 * first - 1, 2 * last)) > 0", put: '' },
+    seed: 11,
     violation: 'overlap',
   },
   {
@@ -101,7 +102,7 @@ const proofs: Proof[] = [
     violation: 'coalesce',
   },
   { rule: 'a full Redis stores a result', patch: REFUSAL_MUTANTS.noResultWhenFull, seed: 108, violation: 'hangs' },
-  { rule: 'a refused result is resent', patch: REFUSAL_MUTANTS.resultSentOnce, seed: 315, violation: 'unrecorded' },
+  { rule: 'a refused result is resent', patch: REFUSAL_MUTANTS.resultSentOnce, seed: 761, violation: 'unrecorded' },
   { rule: 'a lasting refusal is logged', patch: REFUSAL_MUTANTS.nothingLogged, seed: 10, violation: 'unlogged' },
 ];
 

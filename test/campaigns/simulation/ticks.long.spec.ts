@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { taskPlanOf } from '../../../scripts/simulate/tasks/plan.mjs';
 import { CAMPAIGN_SEED } from '../../support/seed.js';
 import type { Patch } from '../history/patched-copy.js';
 import { testMutant } from '../history/test-mutant.js';
@@ -39,7 +40,6 @@ describe('The simulation of a scheduled task', () => {
   }, 600_000);
 
   for (const [what, seed] of inFullRun([
-    ["a cron job's missed tick while the interval that replaces it is paused", 20_200_935],
     ['a missed tick that the next run reports', 21_866],
     ['a run by hand whose offers arrive late', 667],
     ["the cooldown of a retry that has taken a tick's place", 168],
@@ -168,7 +168,7 @@ describe('The simulation of a scheduled task', () => {
       'const stoppedAt = trusted(settings.stoppedAt, now);',
       'const stoppedAt = trusted(settings.stoppedAt && settings.stoppedAt + 30_000, now);',
       /: silent: /,
-      100,
+      169,
     ],
     [
       'a stored stop hides the ticks until a restart, although the job is on after it',
@@ -283,7 +283,7 @@ describe('The simulation of a scheduled task', () => {
       'open: open?.tick === started.tick ? undefined : open,',
       'open: open?.tick === started.tick && !started.by ? undefined : open,',
       /: twice: /,
-      1837,
+      23,
     ],
     [
       'an abandoned run is neither retried nor given up',
@@ -389,7 +389,7 @@ describe('The simulation of a scheduled task', () => {
       'mustDeclare: policy.minHoldMs > (policy.intervalMs ?? Infinity)',
       'mustDeclare: false',
       /: false alarm: /,
-      27,
+      108,
     ],
     [
       'the alarm for downtime outlasts the next run',
@@ -403,14 +403,14 @@ describe('The simulation of a scheduled task', () => {
       'if (isPausedTick(facts.settings, tick))',
       'if (isPausedTick(facts.settings, tick) || isPausedTick(facts.settings, tick - 10_000))',
       /: vetoed: /,
-      891,
+      18,
     ],
     [
       'a new schedule misses a tick from before its node and the skew',
       'const isMissed = tick < view.upSince &&',
       'const before = schedule.last(view.upSince - 15_000, view.upSince); if (before > after && before <= until) return [{ firstTick: before, tick: before, count: 1 }]; const isMissed = tick < view.upSince &&',
       /: false alarm: /,
-      339,
+      198,
     ],
     [
       'the cooldown of a retry between two ticks skips the second',
@@ -448,13 +448,6 @@ describe('The simulation of a scheduled task', () => {
       9_075,
     ],
     [
-      "a cron job's missed tick shows as a failure while the interval that replaces it is paused",
-      "return 'failed'; if (missed)",
-      "return 'failed'; if (missed) return 'failed'; if (missed)",
-      /20200935: false alarm: /,
-      20_200_935,
-    ],
-    [
       'a node leaves an interval to others without a shutdown',
       'if (isScheduled(due) && locks.engine.isShuttingDown)',
       'if (isScheduled(due) && (locks.engine.isShuttingDown || (!due.tick && time.wallNow() % 10 === 0)))',
@@ -463,6 +456,30 @@ describe('The simulation of a scheduled task', () => {
     ],
   ];
   for (const [what, find, put, violation, seed] of mutants) failsIf(what, { find, put }, violation, seed);
+
+  testMutant(
+    "excuses a cron job's missed tick while the interval that replaces it is paused, but not if it shows as a failure",
+    { find: "return 'failed'; if (missed)", put: "return 'failed'; if (missed) return 'failed'; if (missed)" },
+    async (copy) => {
+      // The deployment comes between a tick and its late call.
+      const deployments = {
+        versions: [
+          { kind: 'cron', period: 420_000, lateMs: 90_000, options: {} },
+          { kind: 'interval', period: 180_000, lateMs: 0, options: {} },
+        ],
+        steps: [
+          { kind: 'deploy', version: 0, nodeMs: 1_000, pauseMs: 0, ms: 920_000 },
+          { kind: 'deploy', version: 1, nodeMs: 3_000, pauseMs: 270_000, ms: 620_000 },
+        ],
+        workMs: 5,
+        throws: 0,
+      };
+      const args = ['--json', '--plan', JSON.stringify({ ...taskPlanOf(20_200_935), ms: 1_540_000, deployments })];
+      const [right, mutant] = [await simulate(...args), await simulate(...args, '--library', copy.folder)];
+      expect(right.figures['broken rules']?.details).toEqual([]);
+      expect(mutant.figures['broken rules']?.details[0]).toMatch(/^false alarm: /);
+    },
+  );
 });
 
 describe('The simulation of a scheduled task on Redlock', () => {

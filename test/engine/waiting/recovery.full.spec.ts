@@ -152,10 +152,13 @@ describe('A Redis with little spare capacity', () => {
     await locks.isLocked('order');
     const log = await fixture.commandLog();
     fixture.holdReplies(locks);
-    const call = locks.idempotent('order', () => 1, { signal: AbortSignal.timeout(100) });
-    await expect(call).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
+    // The first call asks for the lock with its read, and the second only reads.
+    const signal = AbortSignal.timeout(100);
+    const call = async (): Promise<void> =>
+      expect(locks.idempotent('order', () => 1, { signal })).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
+    await Promise.all([call(), call()]);
     await fixture.sleep(1_800);
-    expect(await log.names()).toEqual(['evalsha']);
+    expect(await log.tally()).toMatchObject({ claim: 1, readAnswer: 1 });
   });
 });
 

@@ -84,6 +84,9 @@ describeWithRedisServer('When the server forbids pub/sub', () => {
     proxy.hold('messages');
     const first = client.acquire('other', { wait: '1m' });
     await untilQueued(fixture, 'other', 1);
+    // Until the inbox has subscribed, the replies of its handshake would be held back too.
+    const subscribed = new RegExp(`cmd=subscribe user=${username}`);
+    await waitFor(async () => subscribed.test(String(await fixture.redis.client('LIST'))));
     proxy.hold('answers');
     const second = client.acquire('order', { wait: '1m' });
     await untilQueued(fixture, 'order', 1);
