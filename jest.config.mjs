@@ -28,8 +28,6 @@ const common = {
     '^nestjs-redis-lock/(\\w+)$': here('libs/redis-lock/src/$1/index.ts'),
     // A spec that needs both versions imports `ioredis5` and `ioredis6`. See testkit/switch-ioredis.mjs.
     '^ioredis6$': ['node_modules/ioredis6', 'node_modules/ioredis'].map(here),
-    // Fastify's packages require these as ES modules, which Jest can't do before Node 24.9. Express has older versions.
-    '^(path-to-regexp|content-disposition|cookie)$': `${here('node_modules')}/$1`,
   },
   // Inline maps would more than double the text that each spec has to read and parse.
   transform: { '^.+\\.ts$': ['@swc/jest', { ...SWC_OPTIONS, sourceMaps: true }] },

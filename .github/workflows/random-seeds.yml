@@ -19,7 +19,7 @@ jobs:
           fetch-depth: 0 # the last release is built from its commit
       - uses: actions/setup-node@v4
         with:
-          node-version: 26
+          node-version-file: .nvmrc
           cache: npm
       - uses: ./.github/actions/long-suite
       - run: echo "PROPERTY_SEED=$SRANDOM" | tee -a "$GITHUB_ENV"

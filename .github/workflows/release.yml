@@ -41,9 +41,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
-      # Trusted publishing needs npm 11.5.1.
-      - run: npm install --global npm@11.19.1
+          node-version-file: .nvmrc
       - run: npm ci --ignore-scripts
       # npm might show it in the place of README.md.
       - run: rm README.zh.md

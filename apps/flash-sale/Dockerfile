@@ -1,5 +1,5 @@
 # From the root of the repository: docker build -f apps/flash-sale/Dockerfile -t flash-sale .
-FROM node:24-slim AS packages
+FROM node:26-slim AS packages
 WORKDIR /app
 # Copy only the manifests, so that a code change doesn't reinstall the packages.
 COPY package.json package-lock.json ./

@@ -34,9 +34,7 @@ export async function tryApp(row, project, { tarball }, withCli = true) {
   await project.run('node', ['one-copy.cjs']);
   if (row.oldest) await tryOptionalPeers(project);
   await (withCli ? project.bin('nest', ['build']) : project.bin('tsc', ['-p', 'tsconfig.build.json']));
-  if (Number.parseInt(process.versions.node, 10) >= (row.testNeedsNode ?? 0)) {
-    await withRedis((url) => test(row, project, url));
-  }
+  await withRedis((url) => test(row, project, url));
   await lockOverHttp(project, row.bare);
   if (row.oldest) await tryOldestTypescript(project);
 }

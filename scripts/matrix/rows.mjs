@@ -11,11 +11,10 @@ import { metricsPackages, oldestPeers } from './promised.mjs';
 /** @typedef {typeof newcomerRows[number]} NewcomerRow */
 /** @typedef {typeof scriptRows[number]} ScriptRow */
 /** @typedef {typeof typesRows[number]} TypesRow */
-/** @typedef {typeof nodeRows[number]} NodeRow */
 
 const ioredis5 = { ioredis: '5.11.1' };
 const ioredis6 = { ioredis: '6.2.0' };
-const common = { 'reflect-metadata': '0.2.2', rxjs: '7.8.2', '@types/node': '24.10.1' };
+const common = { 'reflect-metadata': '0.2.2', rxjs: '7.8.2', '@types/node': '26.6.13' };
 
 /** @param {string} nest @param {string} cli */
 const nest = (nest, cli) => ({
@@ -29,24 +28,23 @@ const nest = (nest, cli) => ({
 });
 const nest10 = { ...nest('10.4.22', '10.4.9'), typescript: '5.9.3' };
 const nest11 = { ...nest('11.2.16', '11.0.13'), typescript: '5.9.3' };
-const core12 = { '@nestjs/common': '12.8.0', '@nestjs/core': '12.8.0' };
-const nest12 = { ...nest(core12['@nestjs/core'], '12.0.15'), typescript: '6.0.3' };
+const core12 = { '@nestjs/common': '12.9.0', '@nestjs/core': '12.9.0' };
+const nest12 = { ...nest(core12['@nestjs/core'], '12.1.0'), typescript: '6.0.3' };
 // The manual advises version 6 for Nest 10 too. Only the row `oldest` keeps version 4, which is still supported.
 const schedule4 = { '@nestjs/schedule': '4.1.2' };
 const schedule6 = { '@nestjs/schedule': '6.1.3' };
-const schedule12 = { '@nestjs/schedule': '12.0.4' };
+const schedule12 = { '@nestjs/schedule': '12.0.5' };
 const oldestNest = oldestPeers['@nestjs/core'] ?? '';
 const terminus10 = { '@nestjs/terminus': '10.3.0' };
 const terminus11 = { '@nestjs/terminus': '11.1.1' };
-const terminus12 = { '@nestjs/terminus': '12.2.0' };
+const terminus12 = { '@nestjs/terminus': '12.2.1' };
 const config4 = { '@nestjs/config': '4.0.2' };
 const config12 = { '@nestjs/config': '12.1.2' };
 const jest = { jest: '30.5.2', 'ts-jest': '29.4.15', '@types/jest': '30.0.0' };
 const vitest = { vitest: '4.1.12', vite: '8.0.0' };
 
 /**
- * Apps like those from `nest new`. `bare`: has no optional peers. `testNeedsNode`: the lowest major Node version on
- * which the runner can load the app; older versions skip the row's tests. `oldest`: also uses TypeORM and the
+ * Apps like those from `nest new`. `bare`: has no optional peers. `oldest`: also uses TypeORM and the
  * OpenTelemetry API, and is built again with the oldest TypeScript.
  */
 export const appRows = [
@@ -91,11 +89,9 @@ export const appRows = [
   },
   {
     name: 'nest12-cjs',
-    what: 'Nest 12, CommonJS, Jest with ts-jest (on Node 25), ioredis 6',
+    what: 'Nest 12, CommonJS, Jest with ts-jest, ioredis 6',
     esm: false,
     runner: 'jest',
-    // Jest can only `require()` ES modules on Node 24.9 or later.
-    testNeedsNode: 25,
     packages: { ...nest12, ...schedule12, ...terminus12, ...config12, ...metricsPackages, ...ioredis6, ...jest },
   },
   {
@@ -163,7 +159,7 @@ export const scriptRows = [
     what: 'No Nest, from git with npm, beside TypeORM and BullMQ',
     git: true,
     reduced: IS_FULL_RUN,
-    packages: { ...compiler, typeorm: '1.1.4', bullmq: '6.9.0' },
+    packages: { ...compiler, typeorm: '1.1.4', bullmq: '6.9.14' },
   },
   { name: 'script-pnpm', what: 'No Nest, from git with pnpm', git: true, pnpm: '10.34.10', packages: compiler },
   { name: 'script', what: 'No Nest, from the tarball', reduced: true, packages: compiler },
@@ -173,13 +169,6 @@ export const typesRows = [
   { name: 'types-5.9', what: 'TypeScript 5.9: nodenext, bundler', typescript: '5.9.3' },
   { name: 'types-6.0', what: 'TypeScript 6.0: nodenext, bundler', typescript: '6.0.3' },
   { name: 'types-7.0', what: 'TypeScript 7.0: nodenext, bundler', typescript: '7.0.2', reduced: IS_FULL_RUN },
-];
-
-/** `node`: the major version. The row installs its latest release. */
-export const nodeRows = [
-  { name: 'node-22', what: 'Node 22: the quick tests that run in parallel', node: '22' },
-  { name: 'node-24', what: 'Node 24: the quick tests that run in parallel', node: '24' },
-  { name: 'node-26', what: 'Node 26: the quick tests that run in parallel', node: '26', reduced: IS_FULL_RUN },
 ];
 
 const grpc = { '@grpc/grpc-js': '1.14.7', '@grpc/proto-loader': '0.8.1' };
@@ -216,7 +205,7 @@ export const transportsRows = [
     ),
     '@nestjs/platform-ws': ws,
     'socket.io-client': '4.8.4',
-    ws: '8.23.1',
+    ws: '8.23.4',
     ...grpc,
     ...compiler,
     ...common,
@@ -260,9 +249,8 @@ export const bunRow = {
 /** OpenTelemetry's instrumentation doesn't support Nest 12. */
 export const tracingRow = {
   name: 'tracing',
-  what: 'An app that takes no lock, under OpenTelemetry and Sentry: Nest 11, Node 24',
+  what: 'An app that takes no lock, under OpenTelemetry and Sentry: Nest 11',
   packages: {
-    node: '24',
     '@nestjs/common': nest11['@nestjs/common'],
     '@nestjs/core': nest11['@nestjs/core'],
     '@nestjs/platform-express': nest11['@nestjs/platform-express'],

@@ -21,13 +21,12 @@ export async function tryTracing({ packages }, project, { tarball }) {
   const decorators = { experimentalDecorators: true, emitDecoratorMetadata: true };
   const compilerOptions = { target: 'ES2023', module: 'nodenext', outDir: 'dist', noCheck: true, ...decorators };
   project.write('tsconfig.json', { compilerOptions, include: ['src'] });
-  await project.install(packages, tarball, { allowScripts: { node: true } });
+  await project.install(packages, tarball);
   await project.bin('tsc', []);
-  const node = join(project.folder, 'node_modules/node/bin/node');
   await withRedis(async (url) => {
     /** @param {string} tracer @param {'with' | 'without'} module @returns {Promise<{ spans: object }>} */
     const trace = async (tracer, module) => {
-      await project.run(node, ['traced.cjs', tracer, module, 'seen.json'], { REDIS_URL: url });
+      await project.run('node', ['traced.cjs', tracer, module, 'seen.json'], { REDIS_URL: url });
       return JSON.parse(await readFile(join(project.folder, 'seen.json'), 'utf8'));
     };
     for (const tracer of ['otel', 'sentry']) {

@@ -34,7 +34,6 @@ const FRAMEWORK_SPECS = [
 // With this flag, Node keeps async contexts on its resources, where the library has to find them.
 const NO_FRAMES = '--no-async-context-frame';
 const CONTEXT_SPECS = ['shared/.*-context', 'transactions/holding'];
-const NO_FRAMES_STEP = ['env', `NODE_OPTIONS=${NO_FRAMES}`, 'npm', 'test', '--', ...CONTEXT_SPECS];
 
 // The newest Nest of each major version, and the newest compatible tracers and Bun.
 const MATRIX_ROWS = [
@@ -51,7 +50,7 @@ const STEPS = [
   ['npm', 'test'],
   ['npm', 'test', '--', ...CONNECTION_SPECS, ...FRAMEWORK_SPECS],
   ['env', 'TEST_IOREDIS=5', 'npm', 'test', '--', ...CONNECTION_SPECS],
-  NO_FRAMES_STEP,
+  ['env', `NODE_OPTIONS=${NO_FRAMES}`, 'npm', 'test', '--', ...CONTEXT_SPECS],
   ['npm', 'run', 'matrix', '--', '--latest', '--only', MATRIX_ROWS.join(',')],
 ];
 
@@ -66,14 +65,11 @@ if ((await copy.run('npm', [...install, '--no-audit', ...newest, 'ioredis5@npm:i
 // @nestjs/schedule pins its own copy of cron, and the specs need it to use the same copy as they do.
 rmSync(join(copy.folder, 'node_modules/@nestjs/schedule/node_modules/cron'), { recursive: true, force: true });
 
-const counts = { passed: 0, failed: 0, skipped: 0 };
+const counts = { passed: 0, failed: 0 };
 for (const step of STEPS) {
   const [program = '', ...args] = step;
   console.log(`\n== ${step.join(' ')}`);
-  if (step === NO_FRAMES_STEP && !process.allowedNodeEnvironmentFlags.has(NO_FRAMES)) {
-    console.log(`Did not run: Node ${process.version} has no ${NO_FRAMES}.`);
-    counts.skipped++;
-  } else counts[(await copy.run(program, args)) === 0 ? 'passed' : 'failed']++;
+  counts[(await copy.run(program, args)) === 0 ? 'passed' : 'failed']++;
 }
 console.log(`\n${peers.map((name) => `${name} ${manifest(`node_modules/${name}`).version}`).join('\n')}`);
 console.log(`\nSteps: ${lineOf(counts)}`);

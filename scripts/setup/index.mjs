@@ -10,14 +10,13 @@ import { setUpPackages } from './packages.mjs';
 import { setUpServerVersions } from './server-versions.mjs';
 import { setUpServers, setUpTestServers } from './servers.mjs';
 
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-const supported = (major === 20 && minor >= 19) || (major === 22 && minor >= 12) || major > 22;
 const needsServers = !process.argv.includes('--no-servers');
 const needsBuild = process.argv.includes('--build') || (process.argv.includes('--first-build') && !hasBuild());
 
 try {
   if (needsServers) refuseWindows();
-  if (!supported) throw new Error(`You need Node 20 from 20.19, or 22.12 or later; this is ${process.version}`);
+  if (Number.parseInt(process.versions.node, 10) < 26)
+    throw new Error(`You need Node 26 or later; this is ${process.version}`);
   await oneAtATime(async () => {
     await together(setUpPackages(), ...(needsServers ? [setUpServers()] : []));
     await together(

@@ -8,7 +8,7 @@ const { url, prefix, ttl = '30s' } = JSON.parse(process.argv[2] ?? '{}');
 const locks = createLockClient({ connection: url, prefix });
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 say('ready');
-const lock = await locks.join((await lines.next()).value, { ttl });
+const lock = await locks.join((await lines.next()).value ?? '', { ttl });
 say('joined', { key: lock.key, fencingToken: lock.fencingToken });
 await lines.next();
 say('left', { outcome: await lock.release() });

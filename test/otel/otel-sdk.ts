@@ -2,12 +2,7 @@ import { afterAll, afterEach, beforeAll, beforeEach } from '@jest/globals';
 import { context, trace, type Attributes } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { MeterProvider, MetricReader, type Histogram, type MetricData } from '@opentelemetry/sdk-metrics';
-import {
-  BasicTracerProvider,
-  InMemorySpanExporter,
-  SimpleSpanProcessor,
-  type ReadableSpan,
-} from '@opentelemetry/sdk-trace-base';
+import { TracerProvider, InMemorySpanExporter, SimpleSpanProcessor, type ReadableSpan } from '@opentelemetry/sdk-trace';
 import type { LockTelemetry } from '../../libs/redis-lock/src/shared/telemetry.js';
 import { openTelemetry, type OpenTelemetryOptions } from 'nestjs-redis-lock/otel';
 import { waitFor } from '../support/wait-for.js';
@@ -29,7 +24,7 @@ export class OtelSdk {
   private reader!: Reader;
   private meterProvider!: MeterProvider;
   private exporter!: InMemorySpanExporter;
-  private tracerProvider!: BasicTracerProvider;
+  private tracerProvider!: TracerProvider;
 
   static use(): OtelSdk {
     const sdk = new OtelSdk();
@@ -38,7 +33,9 @@ export class OtelSdk {
       sdk.reader = new Reader();
       sdk.meterProvider = new MeterProvider({ readers: [sdk.reader] });
       sdk.exporter = new InMemorySpanExporter();
-      sdk.tracerProvider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(sdk.exporter)] });
+      sdk.tracerProvider = new TracerProvider({
+        spanProcessors: [new SimpleSpanProcessor({ exporter: sdk.exporter })],
+      });
     });
     afterEach(async () => {
       await sdk.meterProvider.shutdown();

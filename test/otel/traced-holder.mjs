@@ -1,21 +1,21 @@
 // A process that holds a lock until it receives input, and reports the span of its hold.
 import { once } from 'node:events';
-import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { TracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace';
 import { createLockClient } from 'nestjs-redis-lock';
 import { openTelemetry } from 'nestjs-redis-lock/otel';
 
 const { url, prefix, key } = JSON.parse(process.argv[2] ?? '{}');
 
-/** @type {import('@opentelemetry/sdk-trace-base').ReadableSpan[]} */
+/** @type {import('@opentelemetry/sdk-trace').ReadableSpan[]} */
 const started = [];
-const exporter = new SimpleSpanProcessor(new InMemorySpanExporter());
+const exporter = new SimpleSpanProcessor({ exporter: new InMemorySpanExporter() });
 const processor = {
   onStart: (/** @type {any} */ span) => void started.push(span),
   onEnd: exporter.onEnd.bind(exporter),
   forceFlush: async () => {},
   shutdown: async () => {},
 };
-const tracerProvider = new BasicTracerProvider({ spanProcessors: [processor] });
+const tracerProvider = new TracerProvider({ spanProcessors: [processor] });
 const locks = createLockClient({ connection: url, prefix, telemetry: openTelemetry({ tracerProvider }) });
 await locks.run(key, async () => {
   const { traceId, spanId } = started.at(-1)?.spanContext() ?? {};

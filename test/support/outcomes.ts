@@ -40,6 +40,6 @@ export function recordEvents<Name extends keyof LockEvents>(
   name: Name,
 ): LockEvents[Name][0][] {
   const seen: LockEvents[Name][0][] = [];
-  client.events.on(name, ((event: LockEvents[Name][0]) => seen.push(event)) as never);
+  client.events.on(name, (event: LockEvents[Name][0]) => seen.push(event));
   return seen;
 }

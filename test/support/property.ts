@@ -1,29 +1,29 @@
-import fc, { type IAsyncProperty, type Parameters } from 'fast-check';
+import * as fc from 'fast-check';
 import { SEED } from './seed.js';
 
 /** What one run may take, in ms. */
 const RUN_MS = 10_000;
 
 /** How often a property is tried; PROPERTY_RUNS says otherwise, and PROPERTY_SEED and PROPERTY_PATH repeat a failure. */
-export function runs<T>(usual: number): Parameters<T> {
+export function runs<T>(usual: number): fc.Parameters<T> {
   const { PROPERTY_PATH } = process.env;
   return {
     numRuns: countOf(usual),
     ...(PROPERTY_PATH ? { path: PROPERTY_PATH } : {}),
     // A failure is made smaller until then.
-    interruptAfterTimeLimit: countOf(usual) * RUN_MS,
+    plugins: [fc.interruptAfterTimeLimit(countOf(usual) * RUN_MS)],
   };
 }
 
 /** How a property was violated, with the seed and the path that repeat it; undefined when it held. */
 export async function violation<T>(
-  property: IAsyncProperty<T>,
-  parameters: Parameters<T>,
+  property: fc.Property<T>,
+  parameters: fc.Parameters<T>,
 ): Promise<string | undefined> {
-  const details = await fc.check(property, { seed: SEED, ...parameters });
-  if (!details.failed) return undefined;
-  const { message } = details.errorInstance as Error;
-  return `${fc.defaultReportMessage(details)}\n${message}`;
+  return fc.assert(property, { seed: SEED, ...parameters }).then(
+    () => undefined,
+    ({ message, cause }: Error) => `${message}\n${String(cause)}`,
+  );
 }
 
 /** What the test may take, in ms. */

@@ -237,11 +237,11 @@ export class Network {
     const replies = this.#lane(link, client, () => link.replies);
     this.#links.add(link);
     const translate = this.translator();
-    client.on('data', (chunk) => {
+    client.on('data', (/** @type {Buffer} */ chunk) => {
       if (link.replies !== 'messages') link.replies = repliesTo(chunk) ?? link.replies;
       commands.push(translate(chunk));
     });
-    upstream.on('data', (chunk) => {
+    upstream.on('data', (/** @type {Buffer} */ chunk) => {
       if (link.replies === 'answers' && this.#answersToDrop > 0) {
         this.#answersToDrop--;
         client.destroy();

@@ -149,12 +149,9 @@ describeWithRedisServer("By default, the watchdog's thread", () => {
     expect((postMessage.mock.contexts[0] as Worker).resourceLimits).toMatchObject({ codeRangeSizeMb: 16 });
   });
 
-  const permission = process.allowedNodeEnvironmentFlags.has('--permission') ? 'permission' : 'experimental-permission';
-  const network = process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['--allow-net'] : [];
-
   test.each([
     ['as usual', [], 'thread'],
-    ['that may not start threads', [`--${permission}`, '--allow-fs-read=*', ...network], 'main'],
+    ['that may not start threads', ['--permission', '--allow-fs-read=*', '--allow-net'], 'main'],
   ])('lets a CommonJS script exit %s', async (_, flags, watchdog) => {
     const script = `
       const { createLockClient } = require('nestjs-redis-lock/core');
@@ -170,8 +167,8 @@ describeWithRedisServer("By default, the watchdog's thread", () => {
 describeWithTls("The watchdog's thread", () => {
   const fixture = LockFixture.use();
 
-  const hasSystemCa = process.allowedNodeEnvironmentFlags.has('--use-system-ca') && process.platform === 'linux';
-  const why = hasSystemCa ? '' : ' (does not apply: this Node has no --use-system-ca, or ignores SSL_CERT_FILE)';
+  const hasSystemCa = process.platform === 'linux';
+  const why = hasSystemCa ? '' : ' (does not apply: only on Linux does Node read SSL_CERT_FILE)';
 
   (hasSystemCa ? test : test.skip)(`trusts the system's certificates if its process does${why}`, async () => {
     const [certificate, port] = [new Certificate(), await freePort()];

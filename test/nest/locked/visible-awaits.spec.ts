@@ -1,12 +1,12 @@
 // Re-entry relies on V8's async stack traces. This fails if a new Node or a peer hides an await from them. It must stay
-// among the quick specs in test/nest, which `npm run test:newest` and the matrix's rows for Node run.
+// among the quick specs in test/nest, which `npm run test:newest` runs.
 import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
 import { CommandBus, CommandHandler, CqrsModule } from '@nestjs/cqrs';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import { context } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
-import { BasicTracerProvider } from '@opentelemetry/sdk-trace-base';
+import { TracerProvider } from '@opentelemetry/sdk-trace';
 import { drizzle } from 'drizzle-orm/mysql2';
 import { createPool } from 'mysql2/promise';
 import { currentLock, Locked } from 'nestjs-redis-lock';
@@ -143,7 +143,7 @@ describeWithRedis('A nested call re-enters the lock', () => {
   test('through a span of OpenTelemetry, and the span of the lock', async () => {
     context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
     fixture.closeLater(() => context.disable());
-    const tracerProvider = new BasicTracerProvider();
+    const tracerProvider = new TracerProvider();
     const { entries } = await start({ lock: { telemetry: openTelemetry({ tracerProvider }) } });
     expect(await entries(async (call) => tracerProvider.getTracer('shop').startActiveSpan('pay', call))).toBe(1);
   });

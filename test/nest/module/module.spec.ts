@@ -103,7 +103,7 @@ describeWithRedis('RedisLockModule', () => {
     ['a URL', sharedRedisUrl],
     ['ioredis options', redisOptions],
   ])('stores locks in the Redis given as %s', async (_what, connection) => {
-    const app = await fixture.module({ providers: [Orders], lock: { connection: connection() as string } });
+    const app = await fixture.module({ providers: [Orders], lock: { connection: connection() } });
     await locksOf(app).run('order:7', async () => {
       expect(await fixture.lockedKeys()).toEqual(['order:7']);
     });

@@ -1,9 +1,8 @@
 // Runs a commit of formats.ts, and writes what it stores to `fixtures`: `node capture.mjs <commit>`.
-import { register } from 'node:module';
 import { Cleanup, cleanUpOnSignals } from '../../../testkit/cleanup.mjs';
 import './anonymous.mjs';
+import './typescript-hooks.mjs';
 
-register('./typescript-hooks.mjs', import.meta.url);
 const { BuiltCommit } = await import('../support/built-commit.js');
 const { FORMATS } = await import('./formats.js');
 const { captureApp } = await import('./capture-app.js');

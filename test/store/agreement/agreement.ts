@@ -1,5 +1,5 @@
 // Sends random calls to the scripts on the simulated Redis and to the memory store, and compares the two after each.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { clockFractionOf } from './avoided-differences.js';
 import { Callers } from './callers.js';
 import { pickFrom, stepsOf, type Kind, type Step } from './steps.js';
@@ -9,8 +9,8 @@ import type { Call } from './watched-store.js';
 export const KINDS: readonly Kind[] = ['plain', 'joined', 'shared'];
 
 /** The property that the stores agree. A failure lists the calls that led to it, with the memory store's numbers. */
-export function storesAgree(kind: Kind): fc.IAsyncProperty<[Step[], number]> {
-  return fc.asyncProperty(stepsOf(kind), clockFractionOf(kind), async (steps, clockFractionMs) => {
+export function storesAgree(kind: Kind): fc.Property<[Step[], number]> {
+  return fc.property(stepsOf(kind), clockFractionOf(kind), async (steps, clockFractionMs) => {
     const stores = new StorePair(kind, clockFractionMs);
     try {
       await play(steps, new Callers(kind, stores), stores);

@@ -1,6 +1,6 @@
 // Where the stores may act differently, and the test steers around it. What they may report differently is in
 // allowed-differences.ts.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { time } from '../../../libs/redis-lock/src/shared/time.js';
 import { GRANT_CONFIRM_MS, GRANT_LEASE_MS } from '../../../libs/redis-lock/src/store/lock-store.js';
 import { RedisLockStore } from '../../../libs/redis-lock/src/store/redis/redis.store.js';

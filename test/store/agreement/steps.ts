@@ -1,5 +1,5 @@
 // The random choices of a run. They don't depend on the state of the lock, so fast-check can shorten a failing run.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** A lock with one owner, one that other members join, or one with shares. */
 export type Kind = 'plain' | 'joined' | 'shared';

@@ -1,5 +1,4 @@
 import { TestEnvironment } from 'jest-environment-node';
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** The resources that keep a process alive and that a spec may leak. Jest's own pipes and sockets are always open. */
@@ -14,20 +13,6 @@ function open() {
     if (kinds.test(kind)) counts.set(kind, (counts.get(kind) ?? 0) + 1);
   }
   return counts;
-}
-
-/**
- * What specs of this process have used. Until Node 24, each promise inherits from every storage that was ever used, and none of
- * them is freed: without `disable`, each spec would make the next ones slower.
- * @type {Set<AsyncLocalStorage<unknown>>}
- */
-const storages = new Set();
-for (const name of /** @type {const} */ (['run', 'enterWith'])) {
-  const use = AsyncLocalStorage.prototype[name];
-  /** @type {any} */ (AsyncLocalStorage.prototype)[name] = function (/** @type {any[]} */ ...args) {
-    storages.add(this);
-    return Reflect.apply(use, this, args);
-  };
 }
 
 /**
@@ -67,8 +52,6 @@ export default class Environment extends TestEnvironment {
   async teardown() {
     const left = await this.#left();
     await super.teardown();
-    for (const storage of storages) storage.disable();
-    storages.clear();
     // Jest would show this error instead of the test failures, which may have caused the leak.
     if (left.length > 0 && !this.#hasFailed) throw new Error(`This spec has left open: ${left.join(', ')}`);
   }

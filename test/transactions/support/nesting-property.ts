@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LockTransactionError } from 'nestjs-redis-lock';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
 import { runs, timeoutOf, violation } from '../../support/property.js';
@@ -21,7 +21,7 @@ export function testRandomPrograms(cases: number, holdsLocks: boolean): void {
       const [one, other] = [await node(), await node()];
       const unwatched = await database.hiddenSource(parts.source);
       const seen = { cases: 0, neverRefused: 0, invoices: 0, payments: 0 };
-      const property = fc.asyncProperty(programs(holdsLocks), async (program) => {
+      const property = fc.property(programs(holdsLocks), async (program) => {
         await database.clear();
         const rows = await SpacedRows.create(database.admin);
         const keys = new Set<string>();

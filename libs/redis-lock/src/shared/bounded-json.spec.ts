@@ -1,12 +1,12 @@
 import { expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { boundedJson, TOO_LARGE } from './bounded-json.js';
 
 const ignore = (): void => {};
 
-test('accepts JSON that is exactly as large as the limit', () => {
+test('accepts JSON that is exactly as large as the limit', async () => {
   const values = fc.anything({ withDate: true, withMap: true, withTypedArray: true, stringUnit: 'binary' });
-  fc.assert(
+  await fc.assert(
     fc.property(values, (value) => {
       const json = JSON.stringify([value]);
       expect(boundedJson([value], Buffer.byteLength(json), ignore)).toBe(json);

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MinHeap } from './min-heap.js';
 
-test('the first entry of a heap is the smallest and oldest, whatever is added, moved and removed', () => {
+test('the first entry of a heap is the smallest and oldest, whatever is added, moved and removed', async () => {
   const step = fc.tuple(fc.nat(19), fc.option(fc.nat(50), { freq: 3 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
       const heap = new MinHeap();
       const entries = Array.from({ length: 20 }, () => ({ priority: 0, sequence: 0, position: -1 }));

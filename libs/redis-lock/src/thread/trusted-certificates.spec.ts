@@ -4,16 +4,13 @@ import { resolveClientSettings } from '../client/options/lock-settings.js';
 import { toClientSource } from './client-source.js';
 import { trust } from './trusted-certificates.js';
 
-const { getCACertificates, setDefaultCACertificates } = tls as Record<string, unknown>;
-
-/** Stands for a Node that has both functions. Returns the mock of the second. */
-function trusting(certificates: string[]): jest.Mock {
-  const set = jest.fn();
-  Object.assign(tls, { getCACertificates: () => certificates, setDefaultCACertificates: set });
-  return set;
+/** Makes this thread list these certificates. Returns the mock that would replace them. */
+function trusting(certificates: string[]) {
+  jest.spyOn(tls, 'getCACertificates').mockReturnValue(certificates);
+  return jest.spyOn(tls, 'setDefaultCACertificates').mockReturnValue();
 }
 
-afterEach(() => void Object.assign(tls, { getCACertificates, setDefaultCACertificates }));
+afterEach(() => void jest.restoreAllMocks());
 
 test.each([
   [true, { connection: 'rediss://cache' }],

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LockError, type LockClient } from 'nestjs-redis-lock/core';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
@@ -106,7 +106,7 @@ describeWithRedisServer("Random data in a lock's keys", () => {
   test('never causes a script error, and is never mistaken for a lock', async () => {
     client = fixture.client();
     let run = 0;
-    const property = fc.asyncProperty(fc.constantFrom(...PLACES), contents, async (end, what) => {
+    const property = fc.property(fc.constantFrom(...PLACES), contents, async (end, what) => {
       run++;
       await fixture.redis.del(`${fixture.prefix}:fence`);
       const calls = Object.entries({ ...ASKING, ...OTHERS });

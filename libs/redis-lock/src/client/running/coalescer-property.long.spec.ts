@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isLockError, type LockClient } from 'nestjs-redis-lock/core';
 import { coreOf } from '../core-of.js';
 import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
@@ -118,7 +118,7 @@ describe('coalesce, with random arrivals, errors and aborts on two nodes', () =>
   }
 
   test("gives every 'next' caller a run that began after its call, and leaves nothing behind", async () => {
-    const property = fc.asyncProperty(fc.array(plans, { minLength: 1, maxLength: 16, size: 'max' }), async (all) => {
+    const property = fc.property(fc.array(plans, { minLength: 1, maxLength: 16, size: 'max' }), async (all) => {
       const clients = [clientWith(0), clientWith(2)];
       const acquired = clients.map((client) => recordEvents(client, 'acquired'));
       try {

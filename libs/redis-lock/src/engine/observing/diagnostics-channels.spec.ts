@@ -52,8 +52,8 @@ describe('Diagnostics channels', () => {
 
   test('bind an AsyncLocalStorage to the work under a lock', async () => {
     const current = new AsyncLocalStorage<string>();
-    const { asyncStart } = tracingChannel('nestjs-redis-lock:hold');
-    asyncStart.bindStore(current, (message) => `inside ${String((message as Message)['key'])}`);
+    const { asyncStart } = tracingChannel<Message, string>('nestjs-redis-lock:hold');
+    asyncStart.bindStore(current, (message) => `inside ${String(message['key'])}`);
     leave.push(() => asyncStart.unbindStore(current));
     const { client } = fixture.client();
     expect(await client.run('a', async () => current.getStore())).toBe('inside a');

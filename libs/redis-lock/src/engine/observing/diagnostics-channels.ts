@@ -7,8 +7,8 @@ import type {
   ObservedLock,
 } from '../../shared/telemetry.js';
 
-const acquire = tracingChannel<unknown, object>('nestjs-redis-lock:acquire');
-const hold = tracingChannel<unknown, object>('nestjs-redis-lock:hold');
+const acquire = tracingChannel('nestjs-redis-lock:acquire');
+const hold = tracingChannel('nestjs-redis-lock:hold');
 const waiting = channel('nestjs-redis-lock:waiting');
 const renewal = channel('nestjs-redis-lock:renewal');
 const task = channel('nestjs-redis-lock:task');

@@ -13,7 +13,7 @@ const lastTransactions = new WeakMap<object, Transaction>();
 export async function endWithConnection(runner: QueryRunnerLike, transaction: Transaction): Promise<void> {
   const connection = await runner.connect().catch(() => undefined);
   if (!(connection instanceof EventEmitter)) return;
-  if (!lastTransactions.has(connection)) endLastTransactionWith(connection as EventEmitter);
+  if (!lastTransactions.has(connection)) endLastTransactionWith(connection);
   lastTransactions.set(connection, transaction);
 }
 

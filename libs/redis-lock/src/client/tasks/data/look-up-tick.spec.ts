@@ -1,6 +1,6 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { CronTime } from 'cron';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { lookUpTick, type CronFields } from './look-up-tick.js';
 import { Schedule } from './schedule.js';
 
@@ -29,11 +29,11 @@ describe('The look-up of a tick', () => {
     ['Australia/Lord_Howe', '2025-04-05T15:00Z', '2025-10-04T15:30Z'],
     // No clock change, but a leap day and a new year.
     ['Asia/Kathmandu', '2024-02-29T18:15Z', '2025-12-31T18:15Z'],
-  ])('agrees with cron in %s, around %s and %s', (timeZone, ...changes) => {
+  ])('agrees with cron in %s, around %s and %s', async (timeZone, ...changes) => {
     const { zone } = new CronTime('* * * * *', timeZone).sendAt();
     const within = (hours: number) => fc.noBias(fc.integer({ min: -hours * HOUR, max: hours * HOUR }));
     let found = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(expressions, fc.constantFrom(...changes), fc.oneof(within(4), within(72)), (source, change, ms) => {
         const [time, after] = [new CronTime(source, timeZone), Date.parse(change) + ms];
         const tick = lookUpTick(fieldsOf(time), after, (hour) => zone.offset(hour * HOUR));

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
 import { CronTime } from 'cron';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Schedule } from './schedule.js';
 
 const MINUTE = 60_000;
@@ -36,7 +36,7 @@ function clockChanges(timeZone: string): { at: number; hour: number }[] {
 describe('around a clock change', () => {
   afterEach(() => void jest.restoreAllMocks());
 
-  it.each(ZONES)('classifies each firing in %s as a tick or a DST extra', (zone) => {
+  it.each(ZONES)('classifies each firing in %s as a tick or a DST extra', async (zone) => {
     // cron resolves an ambiguous local time by the current time.
     const clock = jest.spyOn(Date, 'now');
     const changes = clockChanges(zone);
@@ -51,7 +51,7 @@ describe('around a clock change', () => {
       startedMinutes: fc.integer({ min: -120, max: 90 }),
       lateMs: fc.constantFrom(0, 5, 1_500, 59_000),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(nights, ({ change, second, minutes, hours, startedMinutes, lateMs }) => {
         const localHours = hours?.map((hour) => (change.hour + hour) % 24).join() ?? '*';
         const time = new CronTime(`${second} ${minutes.join()} ${localHours} * * *`, zone);

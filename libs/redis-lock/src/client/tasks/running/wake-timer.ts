@@ -22,6 +22,7 @@ export class WakeTimer {
     this.timer = wakeAt === Infinity ? undefined : WakeTimer.set(ref, Math.max(1, wakeAt - time.wallNow()));
   }
 
+  // oxlint-disable-next-line no-unused-private-class-members -- the rule misses the call through a reference
   private wake(): void {
     this.timer = undefined;
     this.onWake();

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseKeyHeader } from './idempotency-key.js';
 
 /** The names and the error's response, whether the error is returned or thrown. */
@@ -17,12 +17,12 @@ test('takes a UUID as it is', () => {
   expect(parseKeyHeader(key)).toEqual({ key });
 });
 
-test('reads a header like a list of that one header, which is always parsed in full', () => {
+test('reads a header like a list of that one header, which is always parsed in full', async () => {
   const unit = fc.constantFrom('a', '7', ',', '"', '\\', ';', '=', ' ', '\t', '\n', '\u00a0', 'é', '😀');
   const examples = ['', ' ', 'a ', '"a"', 'a,a', 'a,b', 'a'.repeat(255), 'a'.repeat(256)].map((each): [string] => [
     each,
   ]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, maxLength: 5 }), (header) => expect(outcomeOf(header)).toEqual(outcomeOf([header]))),
     { seed: 1, numRuns: 1_000, examples },
   );

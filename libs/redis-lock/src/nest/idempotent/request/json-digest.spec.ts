@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { elementsOf, jsonDigest } from './json-digest.js';
 import { isPlain } from '../../../shared/type-guards.js';
 
@@ -12,11 +12,11 @@ function released(body: unknown): string {
   return createHash('sha256').update(text).digest('base64url');
 }
 
-test('matches the digest that released versions stored', () => {
+test('matches the digest that released versions stored', async () => {
   const shared = { a: 1 };
   const bodies = fc.anything({ withDate: true, withMap: true, withNullPrototype: true, withTypedArray: true });
   const examples: [unknown][] = [[Buffer.from('ab')], [{ b: 1, 10: 1, 9: 1, '\ud800': 1 }], [[shared, shared]]];
-  fc.assert(
+  await fc.assert(
     fc.property(bodies, (body) => expect(jsonDigest([body], () => {})).toBe(released(body))),
     { seed: 1, numRuns: 500, examples },
   );

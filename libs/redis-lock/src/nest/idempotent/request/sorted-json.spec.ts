@@ -1,5 +1,5 @@
 import { expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { jsonDigest } from './json-digest.js';
 import { sortedJson } from './sorted-json.js';
 
@@ -7,11 +7,11 @@ import { sortedJson } from './sorted-json.js';
 const quick = (body: unknown) => jsonDigest([null, body], () => {});
 const general = (body: unknown) => jsonDigest([undefined, body], () => {});
 
-test('gives the same digest as the general path', () => {
+test('gives the same digest as the general path', async () => {
   const names = ['a', 'B', '', '0', '9', '10', '-1', '01', '4294967294', '4294967295', '😀', '\uffff', '\ud800'];
   const values = [fc.constantFrom(null, -0, ...names), fc.boolean(), fc.double(), fc.string({ unit: 'binary' })];
   const bodies = fc.anything({ key: fc.constantFrom(...names), values, maxDepth: 4, withNullPrototype: true });
-  fc.assert(
+  await fc.assert(
     fc.property(bodies, (body) => {
       expect(sortedJson(body)).toBeDefined();
       expect(quick(body)).toBe(general(body));
