@@ -34,3 +34,13 @@ export function timeoutOf(usual: number): number {
 function countOf(usual: number): number {
   return Number(process.env.PROPERTY_RUNS ?? usual);
 }
+
+/** Whether a value can be written as JSON. The typed arrays of `fc.anything` include those of bigints, which can't. */
+export function hasJson(value: unknown): boolean {
+  try {
+    JSON.stringify(value);
+    return true;
+  } catch {
+    return false;
+  }
+}

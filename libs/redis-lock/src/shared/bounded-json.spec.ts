@@ -1,5 +1,6 @@
 import { expect, jest, test } from '@jest/globals';
 import * as fc from 'fast-check';
+import { hasJson } from '../../../../test/support/property.js';
 import { boundedJson, TOO_LARGE } from './bounded-json.js';
 
 const ignore = (): void => {};
@@ -7,7 +8,7 @@ const ignore = (): void => {};
 test('accepts JSON that is exactly as large as the limit', async () => {
   const values = fc.anything({ withDate: true, withMap: true, withTypedArray: true, stringUnit: 'binary' });
   await fc.assert(
-    fc.property(values, (value) => {
+    fc.property(values.filter(hasJson), (value) => {
       const json = JSON.stringify([value]);
       expect(boundedJson([value], Buffer.byteLength(json), ignore)).toBe(json);
       expect(boundedJson([value], Buffer.byteLength(json) - 1, ignore)).toBe(TOO_LARGE);

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { expect, jest, test } from '@jest/globals';
 import * as fc from 'fast-check';
+import { hasJson } from '../../../../../../test/support/property.js';
 import { elementsOf, jsonDigest } from './json-digest.js';
 import { isPlain } from '../../../shared/type-guards.js';
 
@@ -17,7 +18,7 @@ test('matches the digest that released versions stored', async () => {
   const bodies = fc.anything({ withDate: true, withMap: true, withNullPrototype: true, withTypedArray: true });
   const examples: [unknown][] = [[Buffer.from('ab')], [{ b: 1, 10: 1, 9: 1, '\ud800': 1 }], [[shared, shared]]];
   await fc.assert(
-    fc.property(bodies, (body) => expect(jsonDigest([body], () => {})).toBe(released(body))),
+    fc.property(bodies.filter(hasJson), (body) => expect(jsonDigest([body], () => {})).toBe(released(body))),
     { seed: 1, numRuns: 500, examples },
   );
 });
