@@ -44,6 +44,8 @@ describe('An invalid command line', () => {
     [['redis://:hunter2@redis.internal']],
     [['ops:hunter2@redis.internal']],
     [['list', '-ahunter2']],
+    [['doctor', 'REDIS_PASSWORD=hunter2']],
+    [['tasks', 'pause', 'report', 'two\nlines', 'hunter2']],
     [['list', '--timeout', 'redis://:hunter2@redis.internal', ...REDIS]],
     [['list', '--prefix', 'redis://:hunter2@redis.internal', ...REDIS]],
     [['inspect', 'redis://:hunter2@redis.internal', ...REDIS]],

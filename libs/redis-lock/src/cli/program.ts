@@ -24,7 +24,9 @@ export function createProgram(): Command {
     .helpOption('-h, --help', 'show this help')
     .helpCommand('help [command]', 'show help for a command')
     .showHelpAfterError('See: nestjs-redis-lock help. Flags follow the command: nestjs-redis-lock list --tls')
-    .configureOutput({ outputError: (text, write) => write(withoutPasswords(text) + passwordHint(text)) })
+    .configureOutput({
+      outputError: (text, write) => write(withoutPasswords(withoutStrayArguments(text)) + passwordHint(text)),
+    })
     .exitOverride();
   const commands = [
     addList,
@@ -69,6 +71,11 @@ function exitOnBrokenPipe(): void {
 }
 
 /** Tells a user who tries redis-cli's password flags how to pass a password here. */
+/** Commander lists the arguments if there are too many, and one may be a password in any form. */
+function withoutStrayArguments(text: string): string {
+  return text.replace(/(but got \d+): .*/s, '$1.\n');
+}
+
 function passwordHint(text: string): string {
   return /'(?:--pass|-a)/.test(text)
     ? 'Set REDIS_PASSWORD instead: other users on this machine can see command-line flags.\n'
