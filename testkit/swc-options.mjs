@@ -6,7 +6,7 @@
 export const SWC_OPTIONS = {
   swcrc: false,
   jsc: {
-    target: 'es2023',
+    target: 'es2024',
     parser: { syntax: 'typescript', decorators: true },
     transform: { legacyDecorator: true, decoratorMetadata: true },
     keepClassNames: true,

@@ -11,7 +11,7 @@ export function runs<T>(usual: number): fc.Parameters<T> {
     numRuns: countOf(usual),
     ...(PROPERTY_PATH ? { path: PROPERTY_PATH } : {}),
     // A failure is made smaller until then.
-    plugins: [fc.interruptAfterTimeLimit(countOf(usual) * RUN_MS)],
+    plugins: [fc.interruptAfterTimeLimit(countOf(usual) * RUN_MS, { failOnInterrupt: true })],
   };
 }
 
