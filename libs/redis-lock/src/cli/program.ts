@@ -70,12 +70,12 @@ function exitOnBrokenPipe(): void {
   });
 }
 
-/** Tells a user who tries redis-cli's password flags how to pass a password here. */
 /** Commander lists the arguments if there are too many, and one may be a password in any form. */
 function withoutStrayArguments(text: string): string {
   return text.replace(/(but got \d+): .*/s, '$1.\n');
 }
 
+/** Tells a user who tries redis-cli's password flags how to pass a password here. */
 function passwordHint(text: string): string {
   return /'(?:--pass|-a)/.test(text)
     ? 'Set REDIS_PASSWORD instead: other users on this machine can see command-line flags.\n'
