@@ -2,10 +2,18 @@
 // accept work.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockService } from 'nestjs-redis-lock';
+import { moduleOfApp } from './app.mjs';
+
+const { OrderWorker } = await moduleOfApp('queued/order.worker.js');
+const stop = OrderWorker.prototype.onModuleDestroy;
 
 Object.assign(LockService.prototype, {
   /** @this {LockService} */
-  async onModuleDestroy() {
-    await Promise.all([this.drain(), sleep(2_000)]);
+  onModuleInit() {
+    const drain = this.drain.bind(this);
+    OrderWorker.prototype.onModuleDestroy = async function () {
+      await Promise.all([drain(), sleep(2_000)]);
+      await stop.call(this);
+    };
   },
 });
