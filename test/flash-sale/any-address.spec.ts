@@ -2,7 +2,7 @@ import { expect, jest, test } from '@jest/globals';
 
 const networkInterfaces = jest.fn();
 jest.unstable_mockModule('node:os', () => ({ networkInterfaces }));
-const { anyAddress } = await import('./any-address.js');
+const { anyAddress } = await import('../../apps/flash-sale/src/http/any-address.js');
 
 test.each([
   [['IPv4', 'IPv6'], '::'],
