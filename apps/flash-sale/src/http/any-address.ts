@@ -1,11 +1,9 @@
-import { networkInterfaces } from 'node:os';
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
 
-/** The host that stands for all of this machine's addresses. `::` takes IPv4 too, but needs a machine with IPv6. */
-export function anyAddress(): string {
-  try {
-    if (Object.values(networkInterfaces()).some((all) => all?.some(({ family }) => family === 'IPv6'))) return '::';
-  } catch {
-    // A sandbox may refuse to list the interfaces.
-  }
-  return '0.0.0.0';
+/** The host that Node picks for all addresses: `::`, or `0.0.0.0` without IPv6. Fastify's default is only localhost. */
+export async function anyAddress(): Promise<string> {
+  await using probe = createServer((socket) => socket.destroy()).listen(0);
+  await once(probe, 'listening');
+  return (probe.address() as AddressInfo).address;
 }
