@@ -1,5 +1,6 @@
+import { once } from 'node:events';
 import { describe, expect, jest, test } from '@jest/globals';
-import { BullModule, Processor, WorkerHost } from '@nestjs/bullmq';
+import { BullModule, OnWorkerEvent, Processor, WorkerHost } from '@nestjs/bullmq';
 import { Controller, Get, Injectable } from '@nestjs/common';
 import { MessagePattern } from '@nestjs/microservices';
 import { ExpressAdapter } from '@nestjs/platform-express';
@@ -177,6 +178,40 @@ describeWithRedis('During the shutdown', () => {
         await fixture.expectNothingLocked();
       },
     );
+  });
+
+  test("an endless job that is aborted on the worker's closing event ends, and the other jobs stay queued", async () => {
+    const started = deferred();
+
+    @Processor('feeds')
+    class Feeds extends WorkerHost {
+      private readonly stop = new AbortController();
+
+      @Locked('feed')
+      override async process() {
+        started.resolve();
+        if (!this.stop.signal.aborted) await once(this.stop.signal, 'abort');
+        this.stop.signal.throwIfAborted();
+      }
+
+      @OnWorkerEvent('closing')
+      onClosing() {
+        this.stop.abort();
+      }
+    }
+
+    const options = { connection: redisOptions(), prefix: uniquePrefix() };
+    const queue = new Queue('feeds', options);
+    fixture.closeLater(() => queue.close());
+    const imports = [fixture.lockModule(), BullModule.forRoot(options), BullModule.registerQueue({ name: 'feeds' })];
+    const app = await Test.createTestingModule({ imports, providers: [Feeds] }).compile();
+    await app.init();
+    await queue.addBulk([1, 2, 3].map((data) => ({ name: 'feed', data })));
+    await started.promise;
+    await app.close();
+
+    expect(await queue.getJobCounts('waiting', 'failed')).toMatchObject({ waiting: 2, failed: 1 });
+    await fixture.expectNothingLocked();
   });
 
   test.each([
