@@ -74,7 +74,7 @@ export function onWrite(transaction: Transaction | undefined): void {
 function refusalOf(call: LockScope, readers: readonly number[]): Error | undefined {
   const stale = readers.map((reader) => staleCalls.get(call)?.get(reader)).find(Boolean);
   // A parallel call goes on after its transaction has been refused and rolled back. Its write would commit by itself.
-  const used = Enlistment.find(call)?.footprint.transactions;
+  const used = Enlistment.find(call)?.footprint.used;
   return stale ?? used?.find(({ refusal, beganAt }) => refusal && beganAt < call.enteredAt)?.refusal;
 }
 
@@ -92,8 +92,8 @@ function senderIn(transaction: Transaction): Sender {
 
 /** Without a callback, nothing shows which calls a transaction awaits, so all of them count as awaited. */
 function seemsUnawaited(guard: LockScope, transaction: Transaction): boolean {
-  const { enclosing = [], awaitedIn = [] } = Enlistment.find(guard) ?? {};
-  return transaction.hasCallback && enclosing.includes(transaction) && !awaitedIn.includes(transaction);
+  const tie = Enlistment.find(guard)?.footprint.ties.get(transaction);
+  return transaction.hasCallback && tie !== undefined && tie.kind !== 'statement' && !tie.isAwaited;
 }
 
 function staleReadError(guard: LockScope, isRead: boolean, isListener: boolean, beganIn: string | undefined): Error {

@@ -1,0 +1,74 @@
+// The rules that decide which transactions keep a lock, and which can undo its work. They act on nothing.
+
+/** What the rules know of a transaction. `Transaction` explains each field. */
+export interface TransactionFacts {
+  readonly isOpen: boolean;
+  readonly isExplicit: boolean;
+  readonly mayBeSavepoint: boolean;
+  readonly database: object | undefined;
+  readonly beganAt: number;
+}
+
+/** What links the work under a lock to one transaction. */
+export interface Tie<T extends TransactionFacts = TransactionFacts> {
+  readonly transaction: T;
+  /**
+   * `callback`: the lock was taken in the transaction's callback. `mark`: it seems to have been taken by the code that
+   * started the transaction by hand. `statement`: only a statement under the lock has led to it.
+   */
+  readonly kind: 'callback' | 'mark' | 'statement';
+  /** Whether the transaction visibly awaited the call. Its later calls must show that too, to re-enter the lock. */
+  readonly isAwaited: boolean;
+  /** What the work has done in the transaction. */
+  use: 'none' | 'read' | 'change';
+}
+
+/** What the rules know of a lock, and of the work under it. */
+export interface LockFacts<T extends TransactionFacts> {
+  /** Those around the call come outermost first, and the others in the order of their first use. */
+  readonly ties: readonly Tie<T>[];
+  /** Whether it's a plain or write lock. What is read under one can be written after the call, as an invoice's number is. */
+  readonly protectsReads: boolean;
+  readonly enteredAt: number;
+  /** Whether the work has sent a statement, inside or outside a transaction. */
+  readonly hasStatements: boolean;
+  /** Whether one of those was a write. */
+  readonly hasWritten: boolean;
+}
+
+/** The transactions that a lock has to outlast. The last one is the easiest for later calls to find. */
+export function keepersOf<T extends TransactionFacts>(lock: LockFacts<T>): T[] {
+  const ties = [...lock.ties.filter(({ kind }) => kind === 'statement'), ...tiesAround(lock)];
+  return ties.filter((tie) => keeps(tie, lock)).map(({ transaction }) => transaction);
+}
+
+function keeps({ transaction, kind, use }: Tie, lock: LockFacts<TransactionFacts>): boolean {
+  if (!transaction.isOpen) return false;
+  if (transaction.isExplicit || use === 'change') return true;
+  if (!lock.protectsReads) return false;
+  // It may write what the work has read on another connection.
+  return use === 'read' || (kind !== 'statement' && lock.hasStatements && !lock.hasWritten);
+}
+
+/**
+ * The transactions whose rollback undoes the work: those in which it has changed rows. An explicit one around the work
+ * counts too, unless the library sees its statements, and the work has written elsewhere.
+ */
+export function undoersOf<T extends TransactionFacts>(lock: LockFacts<T>): T[] {
+  const changed = lock.ties.filter(({ use }) => use === 'change').map(({ transaction }) => transaction);
+  const around = tiesAround(lock).map(({ transaction }) => transaction);
+  const innermost = around.findLastIndex(({ mayBeSavepoint }) => !mayBeSavepoint);
+  const explicit = around.slice(Math.max(0, innermost)).filter(({ isExplicit }) => isExplicit);
+  return [...changed, ...explicit.filter(({ database }) => !(database && lock.hasWritten))];
+}
+
+function tiesAround<T extends TransactionFacts>(lock: LockFacts<T>): Tie<T>[] {
+  return lock.ties.filter((tie) => tie.kind === 'callback' || (tie.kind === 'mark' && !isWrongMark(tie, lock)));
+}
+
+/** Code that has started several transactions carries the mark of the last one, whichever of them a call uses. */
+function isWrongMark(mark: Tie, { ties, enteredAt }: LockFacts<TransactionFacts>): boolean {
+  const isOther = ({ transaction: { database, beganAt }, use }: Tie): boolean =>
+    use !== 'none' && database === mark.transaction.database && beganAt < enteredAt;
+  return mark.use === 'none' && ties.some(isOther);
+}
