@@ -1,6 +1,9 @@
 import type { ModulesContainer } from '@nestjs/core';
 import { runAsEvent } from '../../engine/holding/scope-context.js';
+import { withFields } from '../../shared/fields.js';
 import { isObject } from '../../shared/type-guards.js';
+import { callerTransactions } from '../../transactions/holding/context.js';
+import { withListenersRefusal } from '../../transactions/holding/stale-refusals.js';
 import { providersIn } from '../service/discovery.js';
 
 /**
@@ -10,19 +13,33 @@ import { providersIn } from '../service/discovery.js';
 export function watchEmitters(modules: ModulesContainer): void {
   for (const [type, { instance }] of providersIn(modules)) {
     const has = (...names: string[]): boolean => names.every((name) => name in type.prototype);
-    if (has('emit', 'emitAsync', 'onAny')) markEvents(instance, 'emit');
+    if (has('emit', 'emitAsync', 'onAny')) {
+      wrap(instance, 'emit', asEvent);
+      wrap(instance, 'emitAsync', withListenersRefusal);
+    }
     // `publish` ends in this subject, unless a custom publisher calls the handlers itself, and so may await them.
-    else if (has('publish', 'registerSagas', 'subject$')) markEvents(Reflect.get(Object(instance), 'subject$'), 'next');
+    else if (has('publish', 'registerSagas', 'subject$'))
+      wrap(Reflect.get(Object(instance), 'subject$'), 'next', asEvent);
   }
 }
 
-function markEvents(emitter: unknown, method: string): void {
+function asEvent(emit: () => unknown, args: readonly unknown[]): unknown {
+  return runAsEvent(emit, callerTransactions().presumed.length > 0 && withFields(args).some(isCallback));
+}
+
+/** Whether a value is a function that takes a reply. A class, whose prototype is read-only, isn't. */
+function isCallback(value: unknown): boolean {
+  if (typeof value !== 'function' || value.length === 0) return false;
+  return Object.getOwnPropertyDescriptor(value, 'prototype')?.writable !== false;
+}
+
+function wrap(emitter: unknown, method: string, around: typeof asEvent): void {
   // A test may have put a mock there.
   if (!isObject(emitter) || Object.hasOwn(emitter, method) || !(method in emitter)) return;
   const prototype = Object.getPrototypeOf(emitter) as Record<string, (...args: unknown[]) => unknown>;
   function value(this: unknown, ...args: unknown[]): unknown {
     // The prototype's method is looked up for each call, so that a spy or a tracer that is installed later sees it.
-    return runAsEvent(() => prototype[method]?.apply(this, args));
+    return around(() => prototype[method]?.apply(this, args), args);
   }
   Reflect.defineProperty(emitter, method, { value, configurable: true, writable: true });
 }

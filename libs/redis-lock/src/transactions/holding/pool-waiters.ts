@@ -3,8 +3,10 @@ import type { Warnings } from '../../shared/warnings.js';
 import { MultiMap } from '../../shared/multi-map.js';
 import { labelOf, type KeyName } from '../../engine/model/key-name.js';
 import { DEFAULT_POOL_SIZE, type Database, type Transaction } from './transaction.js';
-import { LOCK_FIRST } from './warnings.js';
+import { HOW_TO_LOCK_FIRST } from './warnings.js';
 import type { RetainerRequest } from '../../engine/holding/retainer.js';
+
+const LOCK_FIRST = `Take the lock before the transaction begins: ${HOW_TO_LOCK_FIRST}`;
 
 /** The callers that wait inside a database transaction. Each holds a connection, which the lock's holder may need. */
 export class PoolWaiters {

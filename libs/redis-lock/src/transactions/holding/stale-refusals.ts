@@ -1,11 +1,14 @@
 // What follows a read from an old snapshot. If its call is awaited, the read throws, before the work can act on it. If
 // not, nobody would catch that error or repeat the work, so the read passes, and the writes after it throw instead.
+import { types } from 'node:util';
+import { isAwaitedBy } from '../../engine/holding/awaiter.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { currentEvent, eventStep } from '../../engine/holding/scope-context.js';
 import { LockTransactionError } from '../../shared/lock.errors.js';
+import { callerTransactions } from './context.js';
 import { Enlistment, rowGuardsOf } from './enlistment.js';
 import type { Transaction } from './transaction.js';
-import { LOCK_FIRST } from './warnings.js';
+import { HOW_TO_LOCK_FIRST } from './warnings.js';
 
 /** Who sends statements in a transaction: its own work, or the listeners of one event. */
 interface Sender {
@@ -21,6 +24,24 @@ const senders = new WeakMap<Transaction, Map<number, Sender>>();
 
 /** The calls under which a stale read was tried, by sender. They may have taken its error for "not found". */
 const staleCalls = new WeakMap<LockScope, Map<number, Error>>();
+
+/**
+ * Passes on what the listeners of `emitAsync` return. Nest swallows their errors. If one was a refusal, the emitter must
+ * not go on to a charge, since its transaction can't commit.
+ */
+export function withListenersRefusal(emit: () => unknown): unknown {
+  const sound = callerTransactions().open.filter(({ hasConnection, refusal }) => hasConnection && !refusal);
+  const results = emit();
+  return sound.length > 0 && types.isPromise(results) ? unlessRefused(results, sound) : results;
+}
+
+async function unlessRefused(results: Promise<unknown>, transactions: readonly Transaction[]): Promise<unknown> {
+  const value = await results;
+  // Only the transaction's own work is sure to handle the error. Anywhere else, it could end the process.
+  for (const { refusal, isSettled, awaiter } of transactions)
+    if (refusal && !isSettled && isAwaitedBy(awaiter)) throw refusal;
+  return value;
+}
 
 /** Whether a lock guards what the caller reads in a transaction. A listener's handle doesn't guard its emitter. */
 export function guardsCaller(guard: LockScope, transaction: Transaction): boolean {
@@ -41,6 +62,8 @@ export function onStaleRead(guard: LockScope, transaction: Transaction, beganIn:
   staleCalls.set(guard, (staleCalls.get(guard) ?? new Map<number, Error>()).set(reader, refusal));
   if (throws) throw (transaction.refusal = refusal);
   senderIn(transaction).refusal = refusal;
+  // The emitter may write what the listener hands back.
+  if (currentEvent()?.hasCallback) senderIn(transaction, OWN_WORK).refusal = refusal;
 }
 
 /**
@@ -82,12 +105,8 @@ function isListenerIn({ beganAt }: Transaction): boolean {
   return eventStep() > beganAt;
 }
 
-function senderIn(transaction: Transaction): Sender {
-  const all = senders.get(transaction) ?? new Map<number, Sender>();
-  const key = isListenerIn(transaction) ? eventStep() : OWN_WORK;
-  const sender = all.get(key) ?? {};
-  senders.set(transaction, all.set(key, sender));
-  return sender;
+function senderIn(transaction: Transaction, key = isListenerIn(transaction) ? eventStep() : OWN_WORK): Sender {
+  return senders.getOrInsertComputed(transaction, () => new Map()).getOrInsert(key, {});
 }
 
 /** Without a callback, nothing shows which calls a transaction awaits, so all of them count as awaited. */
@@ -101,12 +120,13 @@ function staleReadError(guard: LockScope, isRead: boolean, isListener: boolean, 
   const outermost = beganIn ? `the transaction that began inside ${beganIn}` : 'the outermost transaction';
   const otherwise = isListener
     ? 'Or emit after the commit, or give the listener a transaction of its own.'
-    : `Or lock all keys where that transaction begins. ${LOCK_FIRST}`;
+    : `Or take all locks before it begins: ${HOW_TO_LOCK_FIRST}`;
   return new LockTransactionError(
     guard.hold.key.text,
     'staleRead',
     `${what} from a snapshot that wasn't taken under this lock, and can miss the previous holder's update. Use READ ` +
-      `COMMITTED on ${outermost}, or on the data source: TypeORM 1 has the option "isolationLevel". ${otherwise} If ` +
+      'COMMITTED on the server ("transaction-isolation = READ-COMMITTED" for MySQL and MariaDB), on the data source ' +
+      `(TypeORM 1's option "isolationLevel"), or on ${outermost}. ${otherwise} If ` +
       'nothing depends on that read being current, give the lock "watchTransactions: false".',
   );
 }

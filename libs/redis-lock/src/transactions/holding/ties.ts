@@ -5,6 +5,7 @@ export interface TransactionFacts {
   readonly isOpen: boolean;
   readonly isExplicit: boolean;
   readonly mayBeSavepoint: boolean;
+  readonly hidesStatements: boolean;
   readonly database: object | undefined;
   readonly beganAt: number;
 }
@@ -30,6 +31,8 @@ export interface LockFacts<T extends TransactionFacts> {
   /** Whether it's a plain or write lock. What is read under one can be written after the call, as an invoice's number is. */
   readonly protectsReads: boolean;
   readonly enteredAt: number;
+  /** The step of the event whose listener made the call, or 0. */
+  readonly eventStep: number;
   /** Whether the work has sent a statement, inside or outside a transaction. */
   readonly hasStatements: boolean;
   /** Whether one of those was a write. */
@@ -42,24 +45,40 @@ export function keepersOf<T extends TransactionFacts>(lock: LockFacts<T>): T[] {
   return ties.filter((tie) => keeps(tie, lock)).map(({ transaction }) => transaction);
 }
 
-function keeps({ transaction, kind, use }: Tie, lock: LockFacts<TransactionFacts>): boolean {
+function keeps(tie: Tie, lock: LockFacts<TransactionFacts>): boolean {
+  const { transaction, kind, use } = tie;
   if (!transaction.isOpen) return false;
   if (transaction.isExplicit || use === 'change') return true;
   if (!lock.protectsReads) return false;
+  if (use === 'read' || mayUseUnseen(tie, lock)) return true;
   // It may write what the work has read on another connection.
-  return use === 'read' || (kind !== 'statement' && lock.hasStatements && !lock.hasWritten);
+  return kind !== 'statement' && lock.hasStatements && !lock.hasWritten;
 }
 
-/**
- * The transactions whose rollback undoes the work: those in which it has changed rows. An explicit one around the work
- * counts too, unless the library sees its statements, and the work has written elsewhere.
- */
+/** Whether the work may send statements in a transaction that hides them. A listener has to be handed its emitter's. */
+export function mayUseUnseen({ transaction, kind }: Tie, { eventStep }: { readonly eventStep: number }): boolean {
+  return kind === 'callback' && transaction.hidesStatements && eventStep < transaction.beganAt;
+}
+
+/** The transactions whose rollback undoes the work: those in which it has changed rows, and explicit ones around it. */
 export function undoersOf<T extends TransactionFacts>(lock: LockFacts<T>): T[] {
-  const changed = lock.ties.filter(({ use }) => use === 'change').map(({ transaction }) => transaction);
-  const around = tiesAround(lock).map(({ transaction }) => transaction);
-  const innermost = around.findLastIndex(({ mayBeSavepoint }) => !mayBeSavepoint);
-  const explicit = around.slice(Math.max(0, innermost)).filter(({ isExplicit }) => isExplicit);
-  return [...changed, ...explicit.filter(({ database }) => !(database && lock.hasWritten))];
+  const explicit = tiesAround(lock).filter(({ transaction }, index, around) => {
+    if (!transaction.isExplicit || (transaction.database && lock.hasWritten)) return false;
+    return !around.slice(index + 1).some((inner) => commitsDespite(transaction, inner, lock));
+  });
+  return [...lock.ties.filter(({ use }) => use === 'change'), ...explicit].map(({ transaction }) => transaction);
+}
+
+/** Whether the commit of an inner transaction makes the work final, even if an explicit one around it fails. */
+function commitsDespite(
+  outer: TransactionFacts,
+  { transaction, use }: Tie,
+  lock: LockFacts<TransactionFacts>,
+): boolean {
+  if (transaction.mayBeSavepoint) return false;
+  if (use === 'change' || (lock.hasWritten && !transaction.hidesStatements)) return true;
+  // Work that is known to have written nothing is up to `holdLocks`.
+  return transaction.isExplicit && !(transaction.database && outer.mayBeSavepoint);
 }
 
 function tiesAround<T extends TransactionFacts>(lock: LockFacts<T>): Tie<T>[] {

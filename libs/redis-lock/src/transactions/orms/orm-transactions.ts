@@ -1,0 +1,76 @@
+import { NativePromise } from '../../shared/native-promise.js';
+import { isThenable } from '../../shared/type-guards.js';
+import { callerTransactions, runInTransaction } from '../holding/context.js';
+import { beginAttempt, endAttempt, runTransaction } from '../holding/run-transaction.js';
+import { Transaction, type Database } from '../holding/transaction.js';
+import { intercept, type Interceptor, type Method } from './intercept.js';
+import { Level, levels, transactionOf } from './level.js';
+import type { Orm } from './orm.js';
+import { TraceLink } from './trace-link.js';
+
+/** Returns an interceptor that runs the callback of an ORM's transaction in a `Transaction`. */
+export function interceptorOf(orm: Orm): Interceptor {
+  // The size of the pool is unknown, so it must not cut a listener's wait short.
+  const database: Database = { poolSize: Infinity };
+
+  function enter(tx: unknown, level: Level, self: object): void {
+    if (orm.isInTransaction?.(tx as never) === false) return void level.transaction.end();
+    level.transaction.hidesStatements = true;
+    // A test's fake may pass none.
+    if (tx !== Object(tx)) return;
+    levels.set(tx as object, level);
+    if (orm.nestsOnTx) intercept(tx as object, orm.method, interceptor);
+    orm.follow?.(tx as never, level, self as never);
+  }
+
+  function interceptor(original: Method, self: object, args: unknown[]): unknown {
+    const index = args.findIndex((each) => typeof each === 'function');
+    if (index < 0) return original.apply(self, args);
+    const parent = orm.parent ? orm.parent(self as never, args) : self;
+    const outer = transactionOf(parent);
+    // `@nestjs-cls/transactional`, or an ORM on top of this one, may have announced the transaction.
+    const innermost = callerTransactions().open.at(-1);
+    const joined = outer ?? (innermost?.phase === 'opening' ? innermost : undefined);
+    // An unknown parent is a transaction without a callback.
+    const mayBeSavepoint = orm.parent !== undefined && parent !== undefined;
+    const transaction = joined ?? new Transaction({ isExplicit: false, hasCallback: true, mayBeSavepoint, database });
+    const link = new TraceLink();
+    let level: Level | undefined;
+
+    // This is the only frame of ours below the callback, because each takes one of the ten in its errors.
+    function callback(this: unknown, ...given: unknown[]): unknown {
+      const restart = joined ? undefined : beginAttempt(transaction);
+      if (restart) return restart.then(() => callback.apply(this, given));
+      // With its parent's `tx`, the call opens no savepoint.
+      if (!outer || given[0] !== parent) enter(given[0], (level = new Level(transaction, outer !== undefined)), self);
+      const result = (args[index] as Method).apply(this, given);
+      return link.from(joined || orm.awaitsCommit ? result : endAttempt(transaction, result));
+    }
+
+    const start = (): unknown => {
+      const result = original.apply(self, args.with(index, callback));
+      return isThenable(result) ? link.to(result) : result;
+    };
+    if (!joined) return runOwn(transaction, start);
+    const result = start();
+    if (!outer || !isThenable(result)) return result;
+    return NativePromise.resolve(result).catch((error: unknown) => {
+      level?.onRolledBack();
+      throw error;
+    });
+  }
+
+  return interceptor;
+}
+
+function runOwn(transaction: Transaction, start: () => unknown): unknown {
+  transaction.phase = 'opening';
+  let result: unknown;
+  try {
+    result = runInTransaction(transaction, start);
+  } finally {
+    // A synchronous driver, such as better-sqlite3, has finished.
+    if (!isThenable(result)) void transaction.end();
+  }
+  return isThenable(result) ? runTransaction(transaction, async () => result) : result;
+}

@@ -1,0 +1,49 @@
+// An entity that is passed to a locked method was loaded before the lock, so saving it can undo the previous holder's
+// update. That is only logged: the caller's own changes look like another holder's, and a card may be charged by now.
+import type { LockScope } from '../../engine/holding/lock-scope.js';
+import { applies } from '../../engine/model/purposes.js';
+import { withFields } from '../../shared/fields.js';
+import { isObject } from '../../shared/type-guards.js';
+import { callerTransactions } from '../holding/context.js';
+import { guardsOf } from '../holding/enlistment.js';
+import { logOnce } from '../holding/warnings.js';
+import { namesIn } from '../sql-parsing.js';
+import type { RunnerTransaction } from './runner-mark.js';
+import type { EntityEvent } from './typeorm-types.js';
+
+const STALE =
+  "was taken after an entity had been loaded, which the method is passed and saves. That can undo the previous holder's " +
+  "update. Pass the entity's ID, and load it under the lock.";
+
+/** The most names that a call's reads are counted for. Literals are among them, so there could be any number. */
+const MAX_NAMES = 1_000;
+
+/** Finds the entities of one data source that a locked method is passed, and saves without loading them again. */
+export class PassedEntities {
+  private readonly inserted = new WeakSet<object>();
+  /** For each call that is passed an object, how many of its reads have had each name. */
+  private readonly reads = new WeakMap<LockScope, Map<string, number>>();
+
+  /** @param guards the locks that guard the rows, innermost first. */
+  onSelect(sql: string, current: RunnerTransaction | undefined, guards: readonly LockScope[]): void {
+    if (current) current.hasLockedRows ||= sql.includes(' FOR UPDATE');
+    const call = guards.at(-1);
+    if (!call?.args) return;
+    const counts = this.reads.getOrInsertComputed(call, () => new Map());
+    if (counts.size < MAX_NAMES)
+      for (const name of new Set(namesIn(sql))) counts.set(name, (counts.get(name) ?? 0) + 1);
+  }
+
+  onInserted({ entity }: EntityEvent): void {
+    if (isObject(entity)) this.inserted.add(entity);
+  }
+
+  onUpdate({ entity, databaseEntity, metadata }: EntityEvent, current: RunnerTransaction | undefined): void {
+    if (!databaseEntity || current?.hasLockedRows || this.inserted.has(entity as object)) return;
+    // Any outer lock may have guarded the read, and so may one that a transaction keeps.
+    const call = guardsOf(current?.transaction).findLast(({ settings }) => applies('guardsReads', settings));
+    if (!call?.args || !withFields(call.args).includes(entity) || callerTransactions().keepsLocksSince(0)) return;
+    // `save()` reads the row itself. Any other read of its table may have been a reload.
+    if (this.reads.get(call)?.get(metadata.tableName.toLowerCase()) === 1) logOnce(call, 'STALE_ENTITY', STALE);
+  }
+}
