@@ -1,5 +1,6 @@
-import { intercept } from './intercept.js';
+import { intercept, type Method } from './intercept.js';
 import type { Orm } from './orm.js';
+import { TraceLink } from './trace-link.js';
 
 interface Transactor {
   rollback(error: unknown): Promise<unknown>;
@@ -15,6 +16,7 @@ export const KNEX: Orm<{ readonly outerTx?: { readonly transactor: unknown } | n
   awaitsCommit: true,
   parent: ({ outerTx }) => outerTx?.transactor,
   follow(tx, level) {
+    intercept(tx, 'transaction', linkSavepoint);
     intercept(tx, 'rollback', (rollback, self, args) => {
       level.onRolledBack();
       return rollback.apply(self, args);
@@ -29,3 +31,19 @@ export const KNEX: Orm<{ readonly outerTx?: { readonly transactor: unknown } | n
     });
   },
 };
+
+/** Knex hides who awaits a savepoint, because the next one waits for its promise too. */
+function linkSavepoint(open: Method, tx: object, args: unknown[]): unknown {
+  const [work] = args;
+  if (typeof work !== 'function') return open.apply(tx, args);
+  const link = new TraceLink();
+  const callback = (inner: unknown): unknown => link.from((work as Method)(inner));
+  const savepoint = open.apply(tx, args.with(0, callback)) as PromiseLike<unknown>;
+  const outcome = { then: savepoint.then.bind(savepoint) };
+  // Only on demand: with `asCallback`, nobody would handle its rejection.
+  let promise: Promise<unknown> | undefined;
+  const linked = (): Promise<unknown> => (promise ??= link.to(outcome));
+  intercept(savepoint, 'then', (_, __, handlers) => linked().then(...(handlers as [])));
+  intercept(savepoint, 'catch', (_, __, handlers) => linked().catch(...(handlers as [])));
+  return savepoint;
+}

@@ -1,6 +1,5 @@
-import { NativePromise } from '../../shared/native-promise.js';
 import { isThenable } from '../../shared/type-guards.js';
-import { callerTransactions, runInTransaction } from '../holding/context.js';
+import { callerTransactions, enterTransaction } from '../holding/context.js';
 import { beginAttempt, endAttempt, runTransaction } from '../holding/run-transaction.js';
 import { Transaction, type Database } from '../holding/transaction.js';
 import { intercept, type Interceptor, type Method } from './intercept.js';
@@ -8,7 +7,10 @@ import { Level, levels, transactionOf } from './level.js';
 import type { Orm } from './orm.js';
 import { TraceLink } from './trace-link.js';
 
-/** Returns an interceptor that runs the callback of an ORM's transaction in a `Transaction`. */
+/**
+ * Returns an interceptor that runs the callback of an ORM's transaction in a `Transaction`. It calls the ORM and that
+ * callback directly, because each function between them would take one of the ten frames of the callback's errors.
+ */
 export function interceptorOf(orm: Orm): Interceptor {
   // The size of the pool is unknown, so it must not cut a listener's wait short.
   const database: Database = { poolSize: Infinity };
@@ -37,7 +39,6 @@ export function interceptorOf(orm: Orm): Interceptor {
     const link = new TraceLink();
     let level: Level | undefined;
 
-    // This is the only frame of ours below the callback, because each takes one of the ten in its errors.
     function callback(this: unknown, ...given: unknown[]): unknown {
       const restart = joined ? undefined : beginAttempt(transaction);
       if (restart) return restart.then(() => callback.apply(this, given));
@@ -47,30 +48,24 @@ export function interceptorOf(orm: Orm): Interceptor {
       return link.from(joined || orm.awaitsCommit ? result : endAttempt(transaction, result));
     }
 
-    const start = (): unknown => {
-      const result = original.apply(self, args.with(index, callback));
-      return isThenable(result) ? link.to(result) : result;
-    };
-    if (!joined) return runOwn(transaction, start);
-    const result = start();
-    if (!outer || !isThenable(result)) return result;
-    return NativePromise.resolve(result).catch((error: unknown) => {
-      level?.onRolledBack();
+    if (!joined) transaction.phase = 'opening';
+    const context = joined ? undefined : enterTransaction(transaction);
+    let result: unknown;
+    try {
+      result = original.apply(self, args.with(index, callback));
+    } finally {
+      context?.dispose();
+      // A synchronous driver, such as better-sqlite3, has finished.
+      if (!joined && !isThenable(result)) void transaction.end();
+    }
+    if (!isThenable(result)) return result;
+    const outcome = link.to(result);
+    if (!joined) return runTransaction(transaction, async () => outcome);
+    return outcome.catch((error: unknown) => {
+      if (outer) level?.onRolledBack();
       throw error;
     });
   }
 
   return interceptor;
-}
-
-function runOwn(transaction: Transaction, start: () => unknown): unknown {
-  transaction.phase = 'opening';
-  let result: unknown;
-  try {
-    result = runInTransaction(transaction, start);
-  } finally {
-    // A synchronous driver, such as better-sqlite3, has finished.
-    if (!isThenable(result)) void transaction.end();
-  }
-  return isThenable(result) ? runTransaction(transaction, async () => result) : result;
 }
