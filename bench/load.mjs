@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // What it costs to load the library: medians of fresh processes. `--project <folder>` uses the packages installed there,
-// and `--nest 11,10` installs those versions in temporary projects. `--json`: one object as the last line.
+// and `--nest 12,11` installs those versions in temporary projects. `--json`: one object as the last line.
 /* oxlint-disable no-console */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';

@@ -63,9 +63,9 @@ const PARTS = {
   },
 
   async load() {
-    const rows = Object.values(await measure('load.mjs', '--nest', '12,11,10'));
+    const rows = Object.values(await measure('load.mjs', '--nest', '12,11'));
     await writeTable(
-      'node bench/load.mjs --nest 12,11,10',
+      'node bench/load.mjs --nest 12,11',
       rows.map((row) => [row.ratio.toFixed(2), rounded(row['heap MB']), rounded(row['resident MB'])]),
       2,
     );

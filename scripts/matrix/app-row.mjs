@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { until } from '../../testkit/until.mjs';
 import { inStyleOf } from './page-app.mjs';
-import { oldestTypescript } from './promised.mjs';
 import { withRedis, withTwoNodes } from './running-app.mjs';
 
 const template = fileURLToPath(new URL('app', import.meta.url));
@@ -36,7 +35,6 @@ export async function tryApp(row, project, { tarball }, withCli = true) {
   await (withCli ? project.bin('nest', ['build']) : project.bin('tsc', ['-p', 'tsconfig.build.json']));
   await withRedis((url) => test(row, project, url));
   await lockOverHttp(project, row.bare);
-  if (row.oldest) await tryOldestTypescript(project);
 }
 
 /**
@@ -59,11 +57,10 @@ async function writeSources(row, project) {
  * @param {import('./rows.mjs').AppRow} row
  * @param {import('./project.mjs').Project} project
  */
-function writeSettings({ esm, runner }, project) {
+function writeSettings({ esm, runner, oldest }, project) {
+  const nodenext = { module: 'nodenext', moduleResolution: 'nodenext', resolvePackageJsonExports: true };
   const compilerOptions = {
-    module: 'nodenext',
-    moduleResolution: 'nodenext',
-    resolvePackageJsonExports: true,
+    ...(oldest ? { module: 'commonjs' } : nodenext),
     esModuleInterop: true,
     isolatedModules: true,
     declaration: true,
@@ -112,7 +109,7 @@ async function test({ esm, runner, packages }, project, url) {
     await project.bin('vitest', ['run'], env);
     return;
   }
-  // Apps from Nest 10 and 11 run plain `jest`. Nest 12 ships ES modules, which Jest only loads with this flag.
+  // Apps from Nest 11 run plain `jest`. Nest 12 ships ES modules, which Jest only loads with this flag.
   const plain = !esm && Number.parseInt(packages['@nestjs/core'], 10) < 12;
   const flags = plain ? [] : ['--experimental-vm-modules'];
   await project.run('node', [...flags, 'node_modules/jest/bin/jest.js'], env);
@@ -122,30 +119,6 @@ async function test({ esm, runner, packages }, project, url) {
 async function tryOptionalPeers(project) {
   project.write('optional-peers.mjs', await readFile(join(template, 'optional-peers.mjs'), 'utf8'));
   await withRedis(async (url) => void (await project.run('node', ['optional-peers.mjs'], { REDIS_URL: url })));
-}
-
-/**
- * Builds the app again with the settings of `nest new` 10, and runs it. This comes last, because the types of the test
- * runner need a newer compiler.
- *
- * @param {import('./project.mjs').Project} project
- */
-async function tryOldestTypescript(project) {
-  await project.npmInstall(`typescript@~${oldestTypescript}.0`, '@types/node@20.3.1');
-  assert.ok((await project.bin('tsc', ['--version'])).startsWith(`Version ${oldestTypescript}.`));
-  const compilerOptions = {
-    module: 'commonjs',
-    target: 'ES2021',
-    emitDecoratorMetadata: true,
-    experimentalDecorators: true,
-    outDir: './dist',
-    skipLibCheck: true,
-    strict: true,
-    types: ['node'],
-  };
-  project.write('tsconfig.json', { compilerOptions, include: ['src'] });
-  await project.bin('tsc', ['-p', 'tsconfig.build.json']);
-  await lockOverHttp(project);
 }
 
 /** @param {{ ask: (path: string, method: 'GET') => Promise<{ status: number, text: string }> }[]} nodes */

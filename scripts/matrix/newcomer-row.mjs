@@ -33,7 +33,6 @@ export async function tryAsNewcomer(row, shop, sources) {
   await withTwoNodes(shop, syncOnBoth);
 
   for (const [path, code] of (await appOf(NEXT)).files) shop.write(path, inStyleOf(row, code));
-  await closeAppInTest(shop);
   for (const script of ['build', 'lint', 'test']) await shop.run('npm', ['run', script]);
   // Without a Redis, a tick during the test would delay the app's close beyond the test's limit.
   await withRedis(async (url) => void (await shop.run('npm', ['run', 'test:e2e'], { REDIS_URL: url })));
@@ -41,18 +40,6 @@ export async function tryAsNewcomer(row, shop, sources) {
     await syncOnBoth(nodes);
     await Promise.race(nodes.map((node) => node.printed(/I write the report/)));
   });
-}
-
-/**
- * The test that Nest 10 generates leaves its app open, so Jest would never exit.
- *
- * @param {import('./project.mjs').Project} shop
- */
-async function closeAppInTest(shop) {
-  const path = 'test/app.e2e-spec.ts';
-  const text = await readFile(join(shop.folder, path), 'utf8');
-  if (!text.includes('app.close()'))
-    shop.write(path, text.replace('  it(', '  afterEach(() => app.close());\n\n  it('));
 }
 
 /** @param {string[]} pages @throws if two pages contradict each other. */

@@ -9,7 +9,7 @@ const peers = JSON.parse(read('package.json')).peerDependencies;
 /** The oldest version that each peer range allows. */
 export const oldestPeers = Object.fromEntries(Object.entries(peers).map(([name, range]) => [name, oldestIn(range)]));
 
-/** The oldest TypeScript that the manual names, such as `5.0`. */
+/** The oldest TypeScript that the manual names, such as `5.9`. */
 export const oldestTypescript = /^\| TypeScript +\| (\d+\.\d+)\+/m.exec(read('docs/versions.md'))?.[1] ?? '';
 
 /** What the manual says to install for metrics. */

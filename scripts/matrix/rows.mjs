@@ -1,6 +1,6 @@
 // The rows of the matrix. Versions are pinned to keep results reproducible, unless they come from the manual.
 import { IS_FULL_RUN } from '../../testkit/full-run.mjs';
-import { metricsPackages, oldestPeers } from './promised.mjs';
+import { metricsPackages, oldestPeers, oldestTypescript } from './promised.mjs';
 
 /**
  * @typedef {{ name: string, what: string, reduced?: boolean }} Row `what`: the description in the results table;
@@ -26,16 +26,14 @@ const nest = (nest, cli) => ({
   'class-transformer': '0.5.1',
   ...common,
 });
-const nest10 = { ...nest('10.4.22', '10.4.9'), typescript: '5.9.3' };
 const nest11 = { ...nest('11.2.16', '11.0.13'), typescript: '5.9.3' };
 const core12 = { '@nestjs/common': '12.9.0', '@nestjs/core': '12.9.0' };
 const nest12 = { ...nest(core12['@nestjs/core'], '12.1.0'), typescript: '6.0.3' };
-// The manual advises version 6 for Nest 10 too. Only the row `oldest` keeps version 4, which is still supported.
-const schedule4 = { '@nestjs/schedule': '4.1.2' };
+// The manual advises version 6 for Nest 11. Only the row `oldest` keeps version 5, which is also supported.
+const schedule5 = { '@nestjs/schedule': '5.0.0' };
 const schedule6 = { '@nestjs/schedule': '6.1.3' };
 const schedule12 = { '@nestjs/schedule': '12.0.5' };
 const oldestNest = oldestPeers['@nestjs/core'] ?? '';
-const terminus10 = { '@nestjs/terminus': '10.3.0' };
 const terminus11 = { '@nestjs/terminus': '11.1.1' };
 const terminus12 = { '@nestjs/terminus': '12.2.1' };
 const config4 = { '@nestjs/config': '4.0.2' };
@@ -45,7 +43,7 @@ const vitest = { vitest: '4.1.12', vite: '8.0.0' };
 
 /**
  * Apps like those from `nest new`. `bare`: has no optional peers. `oldest`: also uses TypeORM and the
- * OpenTelemetry API, and is built again with the oldest TypeScript.
+ * OpenTelemetry API, and resolves modules as `nest new` 11.0 does, without `exports`.
  */
 export const appRows = [
   {
@@ -56,21 +54,13 @@ export const appRows = [
     oldest: true,
     reduced: true,
     packages: {
-      ...nest10,
-      ...nest(oldestNest, nest10['@nestjs/cli']),
-      ...schedule4,
+      ...nest(oldestNest, nest11['@nestjs/cli']),
+      typescript: `~${oldestTypescript}.0`,
+      ...schedule5,
       ...jest,
       'sql.js': '1.13.0',
       ...oldestPeers,
     },
-  },
-  {
-    name: 'nest10-cjs',
-    what: 'Nest 10, CommonJS, Jest with ts-jest, ioredis 5',
-    esm: false,
-    runner: 'jest',
-    reduced: IS_FULL_RUN,
-    packages: { ...nest10, ...schedule6, ...terminus10, ...config4, ...metricsPackages, ...ioredis5, ...jest },
   },
   {
     name: 'nest11-cjs',
@@ -122,14 +112,6 @@ export const appRows = [
 /** `cli`: the major version of the Nest CLI. The row installs its latest release, as a newcomer would. */
 export const newcomerRows = [
   {
-    name: 'newcomer-nest10',
-    what: 'An app of `nest new` 10 after README.md and docs/getting-started.md',
-    cli: '10',
-    esm: false,
-    runner: 'jest',
-    schedule: '@nestjs/schedule@6',
-  },
-  {
     name: 'newcomer-nest11',
     what: 'An app of `nest new` 11 after README.md and docs/getting-started.md',
     cli: '11',
@@ -173,37 +155,30 @@ export const typesRows = [
 
 const grpc = { '@grpc/grpc-js': '1.14.7', '@grpc/proto-loader': '0.8.1' };
 
-export const checksRows = [nest10['@nestjs/core'], nest11['@nestjs/core']].map((version) => ({
-  name: `entry-points-nest${version.split('.')[0]}`,
-  what: `Locks at the entry points of Nest ${version}`,
+/** @param {string[]} names packages of Nest that are released together */
+const ofNest11 = (...names) => Object.fromEntries(names.map((name) => [`@nestjs/${name}`, nest11['@nestjs/core']]));
+
+export const checksRow = {
+  name: 'entry-points-nest11',
+  what: `Locks at the entry points of Nest ${nest11['@nestjs/core']}`,
   packages: {
-    ...Object.fromEntries(
-      ['common', 'core', 'microservices', 'platform-express'].map((name) => [`@nestjs/${name}`, version]),
-    ),
+    ...ofNest11('common', 'core', 'microservices', 'platform-express'),
     '@nestjs/event-emitter': '3.0.1',
     ...grpc,
     ...compiler,
     ...common,
     ...ioredis5,
   },
-}));
+};
 
-/** `ws`: the version of @nestjs/platform-ws, which has fewer releases. */
-export const transportsRows = [
-  { version: nest10['@nestjs/core'], ws: '10.4.22' },
-  { version: nest11['@nestjs/core'], ws: '11.2.6' },
-].map(({ version, ws }) => ({
-  name: `transports-nest${version.split('.')[0]}`,
-  what: `An app that takes no lock, on each transport of Nest ${version}`,
+export const transportsRow = {
+  name: 'transports-nest11',
+  what: `An app that takes no lock, on each transport of Nest ${nest11['@nestjs/core']}`,
   reduced: IS_FULL_RUN,
   packages: {
-    ...Object.fromEntries(
-      ['common', 'core', 'microservices', 'websockets', 'platform-express', 'platform-socket.io'].map((name) => [
-        `@nestjs/${name}`,
-        version,
-      ]),
-    ),
-    '@nestjs/platform-ws': ws,
+    ...ofNest11('common', 'core', 'microservices', 'websockets', 'platform-express', 'platform-socket.io'),
+    // It has fewer releases.
+    '@nestjs/platform-ws': '11.2.6',
     'socket.io-client': '4.8.4',
     ws: '8.23.4',
     ...grpc,
@@ -211,7 +186,7 @@ export const transportsRows = [
     ...common,
     ...ioredis5,
   },
-}));
+};
 
 export const hookOrderRow = {
   name: 'hook-order',

@@ -36,15 +36,7 @@ const NO_FRAMES = '--no-async-context-frame';
 const CONTEXT_SPECS = ['shared/.*-context', 'transactions/holding'];
 
 // The newest Nest of each major version, and the newest compatible tracers and Bun.
-const MATRIX_ROWS = [
-  'newcomer-nest10',
-  'newcomer-nest11',
-  'newcomer-nest12',
-  'transports-nest10',
-  'transports-nest11',
-  'tracing',
-  'bun',
-];
+const MATRIX_ROWS = ['newcomer-nest11', 'newcomer-nest12', 'transports-nest11', 'tracing', 'bun'];
 
 const STEPS = [
   ['npm', 'test'],

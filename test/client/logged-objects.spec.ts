@@ -53,7 +53,7 @@ test('logging an expired handle runs no listener', async () => {
   expect([signal.aborted, lock.held, signal.aborted]).toEqual([false, false, true]);
 });
 
-test('two clients differ in their JSON, by which Nest 10 tells dynamic modules apart', () => {
+test("two clients differ in their JSON, by which Nest's deep-hash tells dynamic modules apart", () => {
   expect(JSON.stringify(fixture.client().client)).not.toBe(JSON.stringify(fixture.client().client));
 });
 

@@ -23,9 +23,9 @@ test.each(pages)("%s installs none of Nest's packages without a version", (page)
   expect(readPage(page).match(/(install|add|npm i|安装)\s*`?@nestjs\/[\w-]+(?![\w@-])/giu)).toBeNull();
 });
 
-test.each(['nest10-cjs', 'nest11-cjs'])('the row %s runs the scheduler that getting started advises', (name) => {
-  const [, advised] = /`@(\d+)` for Nest 10 and 11/.exec(readPage('docs/getting-started.md')) ?? [];
-  expect(appRows.find((row) => row.name === name)?.packages).toMatchObject({
+test('the row nest11-cjs runs the scheduler that getting started advises', () => {
+  const [, advised] = /`@(\d+)` for Nest 11/.exec(readPage('docs/getting-started.md')) ?? [];
+  expect(appRows.find((row) => row.name === 'nest11-cjs')?.packages).toMatchObject({
     '@nestjs/schedule': expect.stringMatching(`^${advised}\\.`),
   });
 });

@@ -158,14 +158,15 @@ export class DeploymentWorld extends World {
     const { wallNow } = this.library.time;
     const after = (/** @type {number} */ ms) => (kind === 'cron' ? Math.floor(ms / period) * period : ms) + period;
     const isActive = () => !this.isOver && !app.isDeleted && this.nodes.includes(node);
+    /** @type {Date | null} */
+    let firedAt = null;
     const job = {
       cronTime: {
         source: `each ${period} ms`,
         timeZone: 'UTC',
         getNextDateFrom: (/** @type {Date} */ start) => ({ toMillis: () => after(start.getTime()) }),
       },
-      /** @type {Date | null} */
-      lastExecution: null,
+      lastDate: () => firedAt,
       get isActive() {
         return isActive();
       },
@@ -181,7 +182,7 @@ export class DeploymentWorld extends World {
     for (let next = after(wallNow()); isActive(); next = kind === 'cron' ? after(wallNow()) : next + period) {
       while (wallNow() < next && isActive()) await this.#pass(Math.min(next - wallNow(), 30_000));
       if (!isActive()) return;
-      job.lastExecution = new Date(wallNow());
+      firedAt = new Date(wallNow());
       if (kind === 'cron') this.calls.due(next);
       await this.#pass(lateMs);
       if (isActive()) void this.#call(node, guarded, kind === 'cron' ? next : undefined, maySkip);

@@ -11,7 +11,7 @@ import { NestFixture } from '../support/nest-fixture.js';
 
 describeWithRedis('A returned file that fails to open', () => {
   const fixture = NestFixture.use();
-  /** Like Nest 10 and 11, which listen only once they have the result. */
+  /** Like Nest 11, which listens only once it has the result. */
   const listen = piped(mergeMap(async (file: StreamableFile) => String(await once(file.getStream(), 'error'))));
 
   test.each([

@@ -189,7 +189,7 @@ describeWithRedis('A task that can never run', () => {
     const providers = [reports({}, { name: 'nightly' }), Other];
     const app = await Test.createTestingModule({ imports, providers }).setLogger(fixture.logs).compile();
     fixture.closeLater(() => app.get(SchedulerRegistry).deleteCronJob('nightly'));
-    // As @nestjs/schedule 4 does it. The newest refuses the second name.
+    // As @nestjs/schedule 5 does it. The newest refuses the second name.
     const all = new DiscoveryService(app.get(ModulesContainer)).getProviders();
     const orchestrator = all.find(({ name }) => name === 'SchedulerOrchestrator')?.instance as {
       addCron: unknown;

@@ -1,14 +1,12 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { ModuleRef } from '@nestjs/core';
-import * as terminus from '@nestjs/terminus';
-import type { HealthIndicatorResult } from '@nestjs/terminus';
+import { HealthIndicatorService, type HealthIndicatorResult } from '@nestjs/terminus';
 import type { HealthOptions } from '../client/options/health-options.js';
 import { findLockService } from '../nest/service/lock-service-token.js';
 import type { LockHealth, LockProblem } from '../shared/health.js';
 import { hideFields } from '../shared/hidden-field.js';
 import { assertKnownOptions } from '../shared/invalid-option.js';
 import { ResultCache } from './result-cache.js';
-import { sessionOfTerminus10 } from './terminus-10.js';
 
 /** Options of {@link LockHealthIndicator.isHealthy}. */
 export interface LockHealthCheckOptions extends HealthOptions {
@@ -46,9 +44,7 @@ export class LockHealthIndicator {
   /** @internal */
   constructor(
     @Inject(ModuleRef) private readonly modules: ModuleRef,
-    // With terminus 10 it's unused, and only makes sure that TerminusModule is imported.
-    @Inject(terminus.HealthIndicatorService ?? terminus.HealthCheckService)
-    private readonly indicators: Pick<terminus.HealthIndicatorService, 'check'>,
+    @Inject(HealthIndicatorService) private readonly indicators: HealthIndicatorService,
   ) {
     // They would lead a logger through the whole application.
     hideFields(this, 'modules', 'indicators');
@@ -69,9 +65,7 @@ export class LockHealthIndicator {
     const locks = findLockService(this.modules, instance, 'LockHealthIndicator', 'isHealthy');
     const cacheKey = `${String(healthOptions.timeout)} ${instance ?? ''}`;
     const { status, ...health } = await this.cache.get(cacheKey, async () => locks.health(healthOptions));
-    const session: Session<Key> = terminus.HealthIndicatorService
-      ? this.indicators.check(key)
-      : sessionOfTerminus10(key);
+    const session: Session<Key> = this.indicators.check(key);
     const createResult = session[status] ?? session.up;
     return createResult.call(session, toDetails(health));
   }

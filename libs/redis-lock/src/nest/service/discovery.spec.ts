@@ -32,7 +32,7 @@ test('finds the class of a controller and of each kind of provider', async () =>
   expect(classes).not.toContain(make);
 });
 
-test("skips a provider whose instance can't be read, as after its failure on Nest 10", async () => {
+test("skips a provider whose instance can't be read, as after its failure on Nest 11.0", async () => {
   const app = await Test.createTestingModule({ providers: [Plain, Value] }).compile();
   const modules = app.get(ModulesContainer);
   const failed = [...modules.values()].map(({ providers }) => providers.get(Value)).find(Boolean);

@@ -17,7 +17,7 @@ export function* providersIn(modules: ModulesContainer): Generator<[Type, Instan
   }
 }
 
-/** On Nest 10, reading the instance of a provider that has failed overflows the stack. */
+/** On Nest 11.0, reading the instance of a provider that has failed overflows the stack. */
 function hasFailed(wrapper: InstanceWrapper): boolean {
   try {
     Reflect.get(wrapper, 'instance');

@@ -18,8 +18,6 @@ export interface CronJobLike {
   readonly running?: boolean;
   /** When the job last fired. */
   lastDate?(): Date | null | undefined;
-  /** `lastDate()` as a property. */
-  readonly lastExecution?: Date | null;
   /** Whether the job leaves out its callback while that is still running. */
   readonly waitForCompletion?: boolean;
   /** Whether its callback is running. */
@@ -209,12 +207,12 @@ function mayBeCalling(job: CronJobLike, now: number): boolean {
 }
 
 function exposesFirings(job: CronJobLike): boolean {
-  return job.lastDate !== undefined || job.lastExecution !== undefined;
+  return job.lastDate !== undefined;
 }
 
 /** When a job last fired. `cron` makes a new `Date` each time. */
 export function lastFiring(job: CronJobLike): Date | null | undefined {
-  return job.lastDate?.() ?? job.lastExecution;
+  return job.lastDate?.();
 }
 
 /**

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { elementsOf, jsonDigest } from './json-digest.js';
-import { IS_NEST_10 } from '../../nest-version.js';
+import { IS_NEST_11 } from '../../nest-version.js';
 import { isObject, isPlain } from '../../../shared/type-guards.js';
 import { UnreadBody } from './unread-body.js';
 
@@ -20,7 +20,7 @@ export interface RequestIdentity {
   readonly fingerprint: string;
   /** Whether some content can't be inspected, such as a file that was streamed straight to another server. */
   readonly isPartial: boolean;
-  /** Whether Express 4's default stands in for a body that other code has read. */
+  /** Whether a parser's default stands in for a body that other code has read. */
   readonly hasDefaultBody?: boolean;
   /** A digest of the remaining content: files, or a body that wasn't parsed. Call it when the handler is done. */
   readonly content: (hasStaleReader: boolean) => Promise<string | undefined> | string | undefined;
@@ -57,13 +57,17 @@ export async function identifyRequest(request: IdempotentRequest): Promise<Reque
   }
   const content = rest.length === 0 ? '' : jsonDigest(rest, markPartial);
   // Its `rawBody` can't count as content: stored responses have none for such a request, so retries would get a 422.
-  const hasDefaultBody = hasBody && rest.length === 0 && isSkippedByExpress4(request);
+  const hasDefaultBody = hasBody && rest.length === 0 && isSkippedByParsers(request);
   return { fingerprint, isPartial, hasDefaultBody, content: () => content };
 }
 
-/** The parsers of Express 4 set the body to `{}` if they skip it, and `_body` if they don't. Multer's has no prototype. */
-function isSkippedByExpress4({ body, headers, raw, _body: isParsed }: IdempotentRequest): boolean {
-  if (!IS_NEST_10 || raw || isParsed || !isPlain(body) || !Object.getPrototypeOf(body)) return false;
+/**
+ * Before @nestjs/platform-express 11.0.2, the parsers set the body to `{}` if they skip it, which they do for all types
+ * but these two. Multer's empty body has no prototype.
+ */
+function isSkippedByParsers({ body, headers, raw }: IdempotentRequest): boolean {
+  if (!IS_NEST_11 || raw || !isPlain(body) || !Object.getPrototypeOf(body)) return false;
+  if (/^application\/(json|x-www-form-urlencoded)\s*(;|$)/i.test(headers['content-type'] ?? '')) return false;
   return Object.keys(body).length === 0 && Number(headers['content-length']) !== '{}'.length;
 }
 
