@@ -1,10 +1,11 @@
-// What watching a data source adds to the CPU time of queries that no lock is involved in: `node bench/transactions.mjs`,
-// after `npm run build`. It starts a private MariaDB. `--json`: one object as the last line.
+// What watching an ORM adds to the CPU time of queries that no lock is involved in: `node bench/transactions.mjs`, after
+// `npm run setup -- --test-servers --build`. It starts a private MariaDB and PostgreSQL. `--json`: one object as the last line.
 import 'reflect-metadata';
 import { NestFactory } from '@nestjs/core';
 import { holdLocksUntilCommit, LockService, RedisLockModule } from 'nestjs-redis-lock';
 import { DataSource, EntitySchema } from 'typeorm';
-import { startMariadb } from '../testkit/servers/index.mjs';
+import { ORMS } from '../testkit/orms/index.mjs';
+import { startMariadb, startPostgres } from '../testkit/servers/index.mjs';
 import { median } from './lib/numbers.mjs';
 
 const ROUNDS = 201;
@@ -34,51 +35,78 @@ async function cpuOf(work) {
   return (user + system) / CALLS;
 }
 
-const server = await startMariadb();
-const open = async () => new DataSource({ type: 'mariadb', url: server.url, entities: [Item] }).initialize();
+/**
+ * Prints and returns each variant's CPU time relative to that of `plain`.
+ *
+ * @param {string} title @param {Record<string, () => Promise<unknown>>} variants
+ */
+async function compare(title, variants) {
+  const all = Object.entries(variants);
+  /** @type {Record<string, number>[]} */
+  const rounds = [];
+  for (let round = -20; round < ROUNDS; round++) {
+    /** @type {Record<string, number>} */
+    const times = {};
+    const first = Math.abs(round) % all.length;
+    for (const [name, work] of [...all.slice(first), ...all.slice(0, first)]) times[name] = await cpuOf(work);
+    if (round >= 0) rounds.push(times);
+  }
+  const ratioOf = (/** @type {string} */ name) =>
+    median(rounds.map((times) => Number(times[name]) / Number(times.plain)));
+  const ratios = Object.fromEntries(all.slice(1).map(([name]) => [name, ratioOf(name)]));
+  const texts = Object.entries(ratios).map(([name, ratio]) => `${name} ${ratio.toFixed(3)}`);
+  const plainUs = median(rounds.map(({ plain }) => Number(plain))).toFixed(0);
+  process.stdout.write(`${title}: ${plainUs} µs; relative to that: ${texts.join(', ')}\n`);
+  return ratios;
+}
+
+await using mariadb = await startMariadb();
+await using postgres = await startPostgres();
+const open = async () => new DataSource({ type: 'mariadb', url: mariadb.url, entities: [Item] }).initialize();
 // The second plain one shows the noise.
 const sources = { plain: await open(), control: await open(), watched: await open(), holding: await open() };
 holdLocksUntilCommit(sources.holding);
-// The module watches every data source through the prototype's method, so these two keep the original.
+// The module watches every client through its prototype's method, so the plain ones keep the original.
 for (const source of [sources.plain, sources.control]) source.createQueryRunner = source.createQueryRunner.bind(source);
+const [prisma, drizzle] = [await ORMS['Prisma 7'](postgres.url), await ORMS.Drizzle(postgres.url)];
+const others = [
+  { name: 'Prisma', orm: prisma, unwatched: prisma.client.$transaction.bind(prisma.client) },
+  { name: 'Drizzle', orm: drizzle, unwatched: drizzle.client.transaction.bind(drizzle.client) },
+];
 const app = await NestFactory.createApplicationContext(
   {
     module: class App {},
     imports: [RedisLockModule.forRoot({ store: 'memory' })],
-    providers: [{ provide: DataSource, useValue: sources.watched }],
+    providers: [
+      { provide: DataSource, useValue: sources.watched },
+      ...others.map(({ name, orm }) => ({ provide: name, useValue: orm.client })),
+    ],
   },
   { logger: false },
 );
 try {
   await sources.plain.synchronize();
   await sources.plain.manager.insert(Item, { id: 1, stock: 1 });
+  await drizzle.client.execute(
+    'CREATE TABLE invoice (id serial, number int); CREATE TABLE payment (id serial, name text)',
+  );
   // As in any application that locks, Node tracks async contexts from here on.
   await app.get(LockService).run('warm-up', () => undefined);
-  const all = Object.entries(sources);
   /** @type {Record<string, Record<string, number>>} */
   const report = {};
   for (const [title, work] of Object.entries(WORKS)) {
-    /** @type {Record<string, number>[]} */
-    const rounds = [];
-    for (let round = -20; round < ROUNDS; round++) {
-      /** @type {Record<string, number>} */
-      const times = {};
-      const first = Math.abs(round) % all.length;
-      for (const [name, source] of [...all.slice(first), ...all.slice(0, first)]) {
-        times[name] = await cpuOf(async () => work(source));
-      }
-      if (round >= 0) rounds.push(times);
-    }
-    const ratioOf = (/** @type {string} */ name) =>
-      median(rounds.map((times) => Number(times[name]) / Number(times.plain)));
-    report[title] = Object.fromEntries(all.slice(1).map(([name]) => [name, ratioOf(name)]));
-    const ratios = Object.entries(report[title]).map(([name, ratio]) => `${name} ${ratio.toFixed(3)}`);
-    const plainUs = median(rounds.map(({ plain }) => Number(plain))).toFixed(0);
-    process.stdout.write(`${title}: ${plainUs} µs; relative to that: ${ratios.join(', ')}\n`);
+    const variants = Object.entries(sources).map(([name, source]) => [name, async () => work(source)]);
+    report[title] = await compare(title, Object.fromEntries(variants));
+  }
+  for (const { name, orm, unwatched } of others) {
+    const work = async (/** @type {unknown} */ tx) => [await orm.countInvoices(tx), await orm.pay(tx, 'paid')];
+    const plain = async () => unwatched(work);
+    const title = `such a transaction with ${name}`;
+    report[title] = await compare(title, { plain, control: plain, watched: async () => orm.transaction(work) });
   }
   if (process.argv.includes('--json')) process.stdout.write(`${JSON.stringify(report)}\n`);
 } finally {
   await app.close();
   await Promise.all(Object.values(sources).map(async (source) => source.destroy()));
-  await server.stop();
+  await Promise.all(others.map(async ({ orm }) => orm.close()));
 }

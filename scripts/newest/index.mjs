@@ -8,6 +8,8 @@ import { lineOf } from '../../testkit/counts.mjs';
 const PEERS =
   /^(@nestjs(-cls)?\/.+|@opentelemetry\/.+|bullmq|cron|drizzle-orm|ioredis|nestjs-cls|typeorm(-transactional)?)$/;
 
+const ORM_PACKAGES = 'testkit/orms/packages';
+
 // The long specs of those packages, and of the undocumented members that docs/architecture.md lists.
 const CONNECTION_SPECS = [
   'private-members',
@@ -28,7 +30,7 @@ const FRAMEWORK_SPECS = [
   'nest/schedule/.*processes',
   'schedule-zones',
   'otel/(prometheus|queries)',
-  'transactions/(held-nesting|postgres)',
+  'transactions/(held-nesting|postgres|orms/)',
 ];
 
 // With this flag, Node keeps async contexts on its resources, where the library has to find them.
@@ -56,6 +58,16 @@ const install = ['install', '--save-dev', '--force', '--workspaces', '--include-
 if ((await copy.run('npm', [...install, '--no-audit', ...newest, 'ioredis5@npm:ioredis@5'])) !== 0) process.exit(1);
 // @nestjs/schedule pins its own copy of cron, and the specs need it to use the same copy as they do.
 rmSync(join(copy.folder, 'node_modules/@nestjs/schedule/node_modules/cron'), { recursive: true, force: true });
+
+// The other ORMs have a folder of their own, where Prisma 6 and 7 keep their major version.
+for (const workspace of ['.', 'prisma6', 'prisma7', 'prisma8']) {
+  const range = { prisma6: '6', prisma7: '7' }[workspace] ?? 'latest';
+  const names = Object.keys(manifest(join(ORM_PACKAGES, workspace)).dependencies).map((name) => `${name}@${range}`);
+  const where = ['--prefix', ORM_PACKAGES, ...(workspace === '.' ? [] : ['--workspace', workspace])];
+  if ((await copy.run('npm', ['install', '--package-lock-only', '--no-audit', ...where, ...names])) !== 0)
+    process.exit(1);
+}
+if ((await copy.run('node', ['scripts/setup/index.mjs', '--test-servers'])) !== 0) process.exit(1);
 
 const counts = { passed: 0, failed: 0 };
 for (const step of STEPS) {

@@ -6,6 +6,7 @@
 import { refuseWindows } from '../../testkit/refuse-windows.mjs';
 import { hasBuild, setUpBuild } from './build.mjs';
 import { oneAtATime } from './one-at-a-time.mjs';
+import { setUpOrms } from './orms.mjs';
 import { setUpPackages } from './packages.mjs';
 import { setUpServerVersions } from './server-versions.mjs';
 import { setUpServers, setUpTestServers } from './servers.mjs';
@@ -20,7 +21,7 @@ try {
   await oneAtATime(async () => {
     await together(setUpPackages(), ...(needsServers ? [setUpServers()] : []));
     await together(
-      ...(process.argv.includes('--test-servers') ? [setUpTestServers(), setUpServerVersions()] : []),
+      ...(process.argv.includes('--test-servers') ? [setUpTestServers(), setUpServerVersions(), setUpOrms()] : []),
       ...(needsBuild ? [setUpBuild()] : []),
     );
   });

@@ -6,15 +6,16 @@ import {
   findServerVersion,
   folderOfVersion,
   KVROCKS,
+  MONGODB,
   SERVER_VERSIONS,
 } from '../../testkit/servers/server-versions.mjs';
 
 /**
- * Installs other versions of Redis and Valkey into this clone, and Kvrocks in a full run. A failed install doesn't throw:
+ * Installs other versions of Redis and Valkey into this clone, MongoDB, and Kvrocks in a full run. A failed install doesn't throw:
  * the affected tests report that they did not run.
  */
 export async function setUpServerVersions() {
-  const missing = [...SERVER_VERSIONS, ...(IS_FULL_RUN ? [KVROCKS] : [])].filter(
+  const missing = [...SERVER_VERSIONS, MONGODB, ...(IS_FULL_RUN ? [KVROCKS] : [])].filter(
     (version) => !findServerVersion(version),
   );
   if (missing.length === 0) return;

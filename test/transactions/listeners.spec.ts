@@ -101,6 +101,39 @@ describeWithRedis('A listener inside a transaction', () => {
         expect([await database.payments(), await database.numbers()]).toEqual([payments, []]);
       });
 
+      test.each([
+        ['a function with a parameter', (_reply: unknown) => undefined, 'staleRead'],
+        ['a function without one', () => undefined, 'committed'],
+        ['a class', Promise, 'committed'],
+      ])("decides its emitter's next write if the event has %s", async (_, field, outcome) => {
+        const { source, app } = await node();
+        const emitter = source.transaction(async (manager) => {
+          await manager.query(EARLIER_READ);
+          const read = deferred<number>();
+          app.get(EventEmitter2).emit('locked', async () => read.resolve(await nextNumber(manager)), { field });
+          await pay(manager, `invoice ${await read.promise}`);
+        });
+        expect(await outcomeOf(emitter)).toBe(outcome);
+      });
+
+      test('makes an emitAsync that the transaction awaits reject, but no other', async () => {
+        const { source, app } = await node();
+        const outcomes: string[] = [];
+        for (const isAwaited of [true, false]) {
+          const emitter = source.transaction(async (manager) => {
+            await manager.query(EARLIER_READ);
+            const emitting = outcomeOf(app.get(EventEmitter2).emitAsync('locked', async () => nextNumber(manager)));
+            // A callback hides that the transaction waits.
+            const hidden = async () =>
+              new Promise<string>((resolve) => void emitting.then((outcome) => resolve(outcome)));
+            outcomes.push(await (isAwaited ? emitting : hidden()));
+            await pay(manager, 'emitter');
+          });
+          outcomes.push(await outcomeOf(emitter));
+        }
+        expect(outcomes).toEqual(['staleRead', 'staleRead', 'committed', 'staleRead']);
+      });
+
       test("prevents a write by the listener of its own event, but not by that of the emitter's next one", async () => {
         const { source, locks, emit } = await node();
         const outcomes: string[] = [];

@@ -2,7 +2,7 @@
 import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { findServerVersion, KVROCKS } from './server-versions.mjs';
+import { findServerVersion, KVROCKS, MONGODB } from './server-versions.mjs';
 
 /** Where the set-up unpacks servers without root. Not in node_modules, which `npm ci` empties meanwhile. */
 export const unpackedServers = fileURLToPath(new URL('../../.servers', import.meta.url));
@@ -60,6 +60,10 @@ export function findValkeyServer() {
 
 export function findKvrocks() {
   return findServerVersion(KVROCKS);
+}
+
+export function findMongodb() {
+  return findServerVersion(MONGODB);
 }
 
 export function findTwemproxy() {

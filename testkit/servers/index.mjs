@@ -4,6 +4,7 @@ export {
   findFaketime,
   findKvrocks,
   findMariadb,
+  findMongodb,
   findPostgres,
   findPrometheus,
   findPromtool,

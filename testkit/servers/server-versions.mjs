@@ -8,6 +8,9 @@ export const SERVER_VERSIONS = ['redis-server=6.2', 'redis-server=7', 'redis-ser
 /** A server that isn't Redis, with a spec of its own. */
 export const KVROCKS = 'kvrocks=2.14';
 
+/** The server for the spec of Mongoose. */
+export const MONGODB = 'mongodb=8';
+
 /**
  * The folder in which the set-up installs a server version.
  *
@@ -23,6 +26,6 @@ export function folderOfVersion(version) {
  * @param {string} version
  */
 export function findServerVersion(version) {
-  const program = join(folderOfVersion(version), 'bin', version.replace(/=.*/, ''));
+  const program = join(folderOfVersion(version), 'bin', version === MONGODB ? 'mongod' : version.replace(/=.*/, ''));
   return existsSync(program) ? program : undefined;
 }

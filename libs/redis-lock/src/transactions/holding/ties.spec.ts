@@ -11,18 +11,20 @@ const IDEMPOTENT = { protectsReads: false };
 const READ_ELSEWHERE = { hasStatements: true };
 const WROTE_ELSEWHERE = { hasStatements: true, hasWritten: true };
 const HOLD_LOCKS = { isExplicit: true, mayBeSavepoint: true, database: undefined };
+const PRISMA = { hidesStatements: true };
+const LISTENER = { eventStep: 5 };
 const ADAPTER = { isExplicit: true, database: undefined };
 
 /** By default, a plain lock inside the callbacks of open TypeORM transactions, which are named a, b and so on. */
 function decide(rule: (lock: LockFacts<Named>) => Named[], lock: Lock, given: Given[]): string {
-  const usual = { isOpen: true, isExplicit: false, mayBeSavepoint: false, database: SHOP };
+  const usual = { isOpen: true, isExplicit: false, mayBeSavepoint: false, hidesStatements: false, database: SHOP };
   const ties = given.map(({ kind = 'callback', use = 'none', isAwaited = true, ...rest }, index) => {
-    const transaction = { ...usual, name: 'abcd'[index]!, beganAt: index, ...rest };
+    const transaction = { ...usual, name: 'abcd'[index]!, beganAt: index + 1, ...rest };
     return { transaction, kind, use, isAwaited };
   });
   const hasStatements = ties.some(({ use }) => use !== 'none');
   const hasWritten = ties.some(({ use }) => use === 'change');
-  const found = rule({ ties, protectsReads: true, enteredAt: 10, hasStatements, hasWritten, ...lock });
+  const found = rule({ ties, protectsReads: true, enteredAt: 10, eventStep: 0, hasStatements, hasWritten, ...lock });
   return [...new Set(found.map(({ name }) => name))].join('');
 }
 
@@ -45,6 +47,14 @@ describe('who keeps a lock', () => {
     ['idempotent work or a read lock: a read', IDEMPOTENT, [{ use: 'read' }], ''],
     ['idempotent work or a read lock: a write', IDEMPOTENT, [{ use: 'change' }], 'a'],
     ['an explicit transaction', { ...IDEMPOTENT, ...WROTE_ELSEWHERE }, [HOLD_LOCKS, { isExplicit: true }], 'ab'],
+    ['hidden statements', {}, [PRISMA], 'a'],
+    ['hidden statements, and a write on another connection', WROTE_ELSEWHERE, [PRISMA], 'a'],
+    ['hidden statements, in two transactions', {}, [PRISMA, PRISMA], 'ab'],
+    ['hidden statements: idempotent work or a read lock', IDEMPOTENT, [PRISMA], ''],
+    ['hidden statements: such a call that is handed tx', IDEMPOTENT, [{ ...PRISMA, use: 'change' }], 'a'],
+    ['hidden statements: a listener', LISTENER, [PRISMA], ''],
+    ['hidden statements: a listener that is handed tx', LISTENER, [{ ...PRISMA, use: 'change' }], 'a'],
+    ["hidden statements: a listener's own transaction", LISTENER, [PRISMA, { ...PRISMA, beganAt: 6 }], 'b'],
     ['a mark', READ_ELSEWHERE, [{ kind: 'mark' }], 'a'],
     ['a mark, and a read in an older transaction', {}, [{ kind: 'mark' }, { kind: 'statement', use: 'read' }], 'b'],
     [
@@ -74,6 +84,14 @@ describe('whose rollback undoes the work', () => {
     ['holdLocks, and a write elsewhere', WROTE_ELSEWHERE, [HOLD_LOCKS], 'a'],
     ['holdLocks twice', {}, [HOLD_LOCKS, HOLD_LOCKS], 'ab'],
     ['holdLocks around a transaction with a write', {}, [HOLD_LOCKS, { use: 'change' }], 'b'],
+    ['holdLocks around a transaction without one', {}, [HOLD_LOCKS, {}], 'a'],
+    ['holdLocks around an explicit transaction without one', {}, [HOLD_LOCKS, { isExplicit: true }], 'ab'],
+    ['holdLocks around a transaction, and a write elsewhere', WROTE_ELSEWHERE, [HOLD_LOCKS, {}], ''],
+    ["an adapter around TypeORM's transaction", {}, [ADAPTER, {}], 'a'],
+    ['hidden statements', {}, [PRISMA], ''],
+    ['hidden statements, inside holdLocks', WROTE_ELSEWHERE, [HOLD_LOCKS, PRISMA], 'a'],
+    ['hidden statements and a handed tx, inside holdLocks', {}, [HOLD_LOCKS, { ...PRISMA, use: 'change' }], 'b'],
+    ['the same in a savepoint', {}, [HOLD_LOCKS, { ...PRISMA, use: 'change', mayBeSavepoint: true }], 'ba'],
     ['a new transaction inside another', {}, [ADAPTER, ADAPTER], 'b'],
   ])('%s', (_, lock, ties, expected) => {
     expect(decide(undoersOf, lock, ties)).toBe(expected);

@@ -3,6 +3,7 @@ import type { Orm } from './orm.js';
 import { TraceLink } from './trace-link.js';
 
 interface Transactor {
+  isCompleted(): boolean;
   rollback(error: unknown): Promise<unknown>;
 }
 
@@ -18,16 +19,17 @@ export const KNEX: Orm<{ readonly outerTx?: { readonly transactor: unknown } | n
   follow(tx, level) {
     intercept(tx, 'transaction', linkSavepoint);
     intercept(tx, 'rollback', (rollback, self, args) => {
-      level.onRolledBack();
+      if (!tx.isCompleted()) level.onRolledBack();
       return rollback.apply(self, args);
     });
     intercept(tx, 'commit', (commit, self, args) => {
-      if (!level.needsCheck) return commit.apply(self, args);
-      // Knex reports a failed commit through the transaction's promise, so nobody handles a rejection of this one.
-      return level.transaction.verify().then(
-        () => commit.apply(self, args),
-        async (error: unknown) => tx.rollback(error),
-      );
+      try {
+        if (!tx.isCompleted()) level.assertCanCommit();
+      } catch (error) {
+        // Knex reports a failed commit through the transaction's promise, so nobody would handle an error of this call.
+        return tx.rollback(error);
+      }
+      return commit.apply(self, args);
     });
   },
 };

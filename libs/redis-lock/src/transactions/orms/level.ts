@@ -11,11 +11,15 @@ export class Level {
     readonly isSavepoint: boolean,
   ) {}
 
-  /** Whether a commit comes from inside the callback, and so before the check that follows it. */
-  get needsCheck(): boolean {
+  /**
+   * Call it before a commit by hand, which comes before the check after the callback. It can't wait for the store,
+   * because the callback may go on to a rollback without awaiting its commit.
+   * @throws LockLostError
+   */
+  assertCanCommit(): void {
     const { transaction } = this;
-    const isEarly = !this.isSavepoint && transaction.phase === 'working';
-    return isEarly && transaction.mayRefuse && callerTransactions().open.includes(transaction);
+    const isByHand = transaction.phase === 'working' && callerTransactions().open.includes(transaction);
+    if (isByHand && !this.isSavepoint) transaction.assertCanCommit();
   }
 
   onCommitted(): void {

@@ -30,6 +30,8 @@ export const MIKRO_ORM: Orm<EntityManager, EntityManager> = {
     const own = em.getTransactionContext();
     intercept(em.getEventManager(), 'dispatchEvent', (dispatch, self, args) => {
       const [event, details] = args as [string, { transaction?: unknown }];
+      // The last flush comes after the callback, and so after the check of its locks.
+      if (event === 'beforeTransactionCommit' && details.transaction === own) level.transaction.assertCanCommit();
       if (event !== 'afterTransactionCommit' || details.transaction !== own) return dispatch.apply(self, args);
       level.onCommitted();
       return level.transaction.end()?.then(() => dispatch.apply(self, args)) ?? dispatch.apply(self, args);

@@ -15,14 +15,13 @@ export const MONGODB: Orm = {
       levels.get(session)?.onRolledBack();
       return abort.apply(session, args);
     });
-    intercept<object>(prototype, 'commitTransaction', (original, session, args) => {
+    intercept<object>(prototype, 'commitTransaction', async (commit, session, args) => {
       const level = levels.get(session);
-      const commit = (): Promise<unknown> =>
-        (original.apply(session, args) as Promise<unknown>).then((result) => {
-          level?.onCommitted();
-          return result;
-        });
-      return level?.needsCheck ? level.transaction.verify().then(commit) : commit();
+      level?.assertCanCommit();
+      const result = await commit.apply(session, args);
+      level?.onCommitted();
+      await level?.transaction.end();
+      return result;
     });
   },
 };

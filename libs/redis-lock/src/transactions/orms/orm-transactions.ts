@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { isThenable } from '../../shared/type-guards.js';
 import { callerTransactions, enterTransaction } from '../holding/context.js';
 import { beginAttempt, endAttempt, runTransaction } from '../holding/run-transaction.js';
@@ -45,7 +46,8 @@ export function interceptorOf(orm: Orm): Interceptor {
       // With its parent's `tx`, the call opens no savepoint.
       if (!outer || given[0] !== parent) enter(given[0], (level = new Level(transaction, outer !== undefined)), self);
       const result = (args[index] as Method).apply(this, given);
-      return link.from(joined || orm.awaitsCommit ? result : endAttempt(transaction, result));
+      const endsAttempt = !joined && transaction.isOpen && (!orm.awaitsCommit || isThenable(result));
+      return link.from(endsAttempt ? endAttempt(transaction, result) : result);
     }
 
     if (!joined) transaction.phase = 'opening';
@@ -59,12 +61,15 @@ export function interceptorOf(orm: Orm): Interceptor {
       if (!joined && !isThenable(result)) void transaction.end();
     }
     if (!isThenable(result)) return result;
-    const outcome = link.to(result);
-    if (!joined) return runTransaction(transaction, async () => outcome);
-    return outcome.catch((error: unknown) => {
+    const linked = link.to(result);
+    const onFailure = (error: unknown): never => {
       if (outer) level?.onRolledBack();
       throw error;
-    });
+    };
+    const outcome = joined ? linked.catch(onFailure) : runTransaction(transaction, async () => linked);
+    // The promise of another library keeps its class.
+    const follow = (): Promise<unknown> => outcome;
+    return types.isPromise(result) ? outcome : result.then(follow, follow);
   }
 
   return interceptor;

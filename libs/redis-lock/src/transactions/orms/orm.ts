@@ -13,7 +13,7 @@ export interface Orm<Self = never, Tx = never> {
   readonly builder?: Pick<Orm, 'method' | 'beside'>;
   /** Whether `tx` has its own version of the method, which opens a savepoint. */
   readonly nestsOnTx?: true;
-  /** Whether the method awaits a call of `tx.commit()` or `tx.rollback()`, and not its callback. */
+  /** Whether a callback that returns no promise goes on until it calls `tx.commit()` or `tx.rollback()`. */
   readonly awaitsCommit?: true;
   /** Returns the `tx` whose transaction a call joins. Without this, it's the call's `this`, if that is a `tx`. */
   parent?(self: Self, args: readonly unknown[]): unknown;

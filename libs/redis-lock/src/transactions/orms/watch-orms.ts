@@ -32,7 +32,8 @@ function isPrismaProxy(value: object): boolean {
 }
 
 function watchAs(orms: readonly Orm[], owner: object): void {
-  const orm = orms.find(({ method, beside }) => [method, ...beside].every((name) => Object.hasOwn(owner, name)));
+  const has = (name: string): boolean => Object.hasOwn(owner, name);
+  const orm = orms.find(({ method, beside }) => has(method) && beside.every(has));
   if (orm) return watch(orm, owner);
   const prototype = Reflect.getPrototypeOf(owner);
   if (prototype && !types.isProxy(prototype)) watchAs(orms, prototype);

@@ -1,0 +1,42 @@
+import { expect, test } from '@jest/globals';
+import { NestFixture } from '../../nest/support/nest-fixture.js';
+import { describeWithMariadb, describeWithRedis } from '../../support/redis.js';
+import { waitFor } from '../../support/wait-for.js';
+import { DatabaseFixture } from '../support/database.js';
+import { OrmFixture } from './orm-fixture.js';
+import { describeOrmRules, describeSavepoints } from './orm-rules.js';
+
+describeWithRedis('Drizzle', () => {
+  describeWithMariadb('on MariaDB', () => {
+    const fixture = NestFixture.use();
+    const orms = new OrmFixture(fixture, 'Drizzle', DatabaseFixture.use(fixture));
+
+    describeOrmRules(orms);
+    describeSavepoints(orms);
+
+    test('a module with watchTransactions: false keeps no lock, and names no ORM', async () => {
+      await orms.node();
+      fixture.logs.lines.length = 0;
+      const { orm, addInvoice } = await orms.node({ watchTransactions: false });
+      expect(await orm.transaction(async (tx) => addInvoice(tx).then(async () => fixture.lockedKeys()))).toEqual([]);
+      expect(fixture.logs.of('debug').join()).not.toContain('Watching');
+    });
+
+    test("listeners' transactions wait for their emitter's lock, however many they are", async () => {
+      const { orm, service, events } = await orms.node({ wait: 1 });
+      const heard: Promise<unknown>[] = [];
+      let waiting = 0;
+      events.on('paid', () =>
+        heard.push(orm.transaction(async (tx) => (waiting++, service.locked(async () => orm.pay(tx, 'heard'))))),
+      );
+      const holder = await fixture.lockElsewhere('invoice');
+      for (let event = 0; event < 8; event++) events.emit('paid');
+      await waitFor(() => waiting === 8);
+      // A later caller has outlasted the module's wait.
+      await expect(service.locked(() => 1)).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
+      await holder.release();
+      await Promise.all(heard);
+      expect(await orms.tables.payments()).toHaveLength(8);
+    });
+  });
+});

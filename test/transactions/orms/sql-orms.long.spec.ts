@@ -1,0 +1,165 @@
+import { describe, expect, test } from '@jest/globals';
+import { LockLostError } from 'nestjs-redis-lock';
+import { makeLost } from 'nestjs-redis-lock/testing';
+import { hasOrms } from '../../../testkit/orms/index.mjs';
+import { NestFixture } from '../../nest/support/nest-fixture.js';
+import { describeIf, describeWithPostgres, describeWithRedis } from '../../support/redis.js';
+import { DatabaseFixture } from '../support/database.js';
+import { Declined } from '../support/openers.js';
+import { decline, OrmFixture, type OrmName } from './orm-fixture.js';
+import { describeOrmRules, describeSavepoints } from './orm-rules.js';
+
+const WITH_SAVEPOINTS: OrmName[] = ['Prisma 7', 'Prisma 8', 'Drizzle', 'Knex', 'Sequelize', 'MikroORM'];
+
+describeWithRedis('Other ORMs', () => {
+  describeWithPostgres('on PostgreSQL', () => {
+    const fixture = NestFixture.use();
+    const database = DatabaseFixture.use(fixture, 'postgres');
+    const describeOrm = (name: OrmName, tests: (orms: OrmFixture) => void) =>
+      describeIf(hasOrms(), 'ORMs')(name, () => tests(new OrmFixture(fixture, name, database)));
+
+    for (const name of ['Prisma 6', 'Kysely', ...WITH_SAVEPOINTS] as const) describeOrm(name, describeOrmRules);
+    for (const name of WITH_SAVEPOINTS) describeOrm(name, describeSavepoints);
+
+    describeOrm('Prisma 7', (orms) => {
+      test('an extended client keeps locks, and an array of queries runs as it is', async () => {
+        const { orm, addInvoice } = await orms.node();
+        const kept = async (tx: unknown) => addInvoice(tx).then(async () => fixture.lockedKeys());
+        expect(await orm.client.$extends({}).$transaction(kept)).toEqual(['invoice']);
+        expect(await orm.client.$transaction([orm.countInvoices(orm.root)])).toEqual([1]);
+      });
+    });
+
+    describeOrm('Knex', (orms) => {
+      test('a callback that rolls back by hand drops a result', async () => {
+        const { orm, service } = await orms.node();
+        const pay = async (tx: unknown, attempt: string) => service.once(async () => orm.pay(tx, attempt), tx);
+        await orm.transaction(async (tx) => [await pay(tx, 'undone'), await tx.rollback()]);
+        await orm.transaction(async (tx) => pay(tx, 'retry'));
+        expect(await database.payments()).toEqual(['retry']);
+      });
+
+      test('a callback that commits by hand keeps its lock, and is rolled back after a loss', async () => {
+        const { orm, addInvoice, locks } = await orms.node();
+        const byHand = async (then: () => Promise<unknown>) =>
+          orm.transaction((tx) => void addInvoice(tx).then(then).then(tx.commit, tx.rollback));
+        expect(await byHand(async () => fixture.lockedKeys())).toEqual(['invoice']);
+        await expect(byHand(async () => makeLost(locks, 'invoice'))).rejects.toThrow(LockLostError);
+        expect(await database.numbers()).toEqual([1]);
+      });
+
+      test('a rollback after a commit by hand changes nothing', async () => {
+        const { orm, service } = await orms.node();
+        const pay = async (tx: unknown, attempt: string) => service.once(async () => orm.pay(tx, attempt), tx);
+        await orm.transaction(async (tx) => [await pay(tx, 'first'), await tx.commit(), await tx.rollback()]);
+        await orm.transaction(async (tx) => pay(tx, 'repeat'));
+        await orm.transaction((tx) => {
+          void service
+            .locked(async () => orm.pay(tx, 'second'))
+            .then(() => [tx.commit(), tx.isCompleted() || tx.rollback()]);
+        });
+        expect([await database.payments(), orms.warned()]).toEqual([['first', 'second'], []]);
+      });
+
+      test('a transaction without a callback keeps no lock', async () => {
+        const { orm, addInvoice } = await orms.node();
+        const tx = await orm.client.transaction();
+        await addInvoice(tx);
+        const locked = await fixture.lockedKeys();
+        await tx.commit();
+        expect([locked, await database.numbers()]).toEqual([[], [1]]);
+      });
+    });
+
+    describe.each<[OrmName, (tx: never, hook: () => unknown) => unknown]>([
+      ['Sequelize', (tx: { afterCommit(hook: unknown): void }, hook) => tx.afterCommit(hook)],
+      [
+        'MikroORM',
+        (em: { getEventManager(): { registerSubscriber(each: object): void } }, afterTransactionCommit) =>
+          em.getEventManager().registerSubscriber({ afterTransactionCommit }),
+      ],
+    ])('a hook after the commit', (name, afterCommit) => {
+      describeOrm(name, (orms) => {
+        test('finds the locks free, and its error repeats no work', async () => {
+          const { orm, service, addInvoice } = await orms.node();
+          let isLocked: boolean | undefined;
+          const pay = async (attempt: string, hook: () => unknown) =>
+            orm.transaction(async (tx) => {
+              afterCommit(tx as never, hook);
+              await service.once(async () => [await addInvoice(tx), await orm.pay(tx, attempt)], tx);
+            });
+          await expect(
+            pay('first', async () => [(isLocked = await fixture.isLocked('invoice')), decline()]),
+          ).rejects.toThrow(Declined);
+          await pay('retry', () => undefined);
+          expect([isLocked, await database.payments()]).toEqual([false, ['first']]);
+        });
+
+        test('does not make a failed commit count', async () => {
+          const { orm, service } = await orms.node();
+          await database.admin.query('ALTER TABLE payment ADD CONSTRAINT late UNIQUE (name) INITIALLY DEFERRED');
+          const pay = async (...names: string[]) =>
+            orm.transaction(async (tx) => {
+              afterCommit(tx as never, () => undefined);
+              await service.once(async () => Promise.all(names.map(async (each) => orm.pay(tx, each))), tx);
+            });
+          const [failed] = await Promise.allSettled([pay('twice', 'twice')]);
+          await database.admin.query('ALTER TABLE payment DROP CONSTRAINT late');
+          await pay('retry');
+          expect([failed.status, await database.payments()]).toEqual(['rejected', ['retry']]);
+        });
+      });
+    });
+
+    describeOrm('MikroORM', (orms) => {
+      type Pay = (em: any, pay: (em: unknown) => unknown) => unknown; // oxlint-disable-line typescript/no-explicit-any
+      test.each<[string, Pay, string]>([
+        ['through the injected manager runs again', (em, pay) => pay(em), 'retry'],
+        ['in a nested transaction runs again', (em, pay) => em.transactional(pay), 'retry'],
+        [
+          'in a new transaction does not',
+          (em, pay) => em.transactional(pay, { propagation: 'requires_new' }),
+          'undone',
+        ],
+        [
+          'outside the transaction does not',
+          (em, pay) => em.transactional(pay, { propagation: 'not_supported' }),
+          'undone',
+        ],
+        ["in a fork's transaction does not", (em, pay) => em.fork().transactional(pay), 'undone'],
+      ])('after a rollback, work that writes %s', async (_, write, paid) => {
+        const { orm, service } = await orms.node();
+        const pay = async (attempt: string) =>
+          service.once(() => write(orm.client.em, async (em) => orm.pay(em, attempt)));
+        await expect(orm.transaction(async () => [await pay('undone'), decline()])).rejects.toThrow(Declined);
+        await orm.transaction(async () => pay('retry'));
+        expect(await database.payments()).toEqual([paid]);
+      });
+
+      test('a callback that runs in no transaction keeps no lock', async () => {
+        const { orm, addInvoice } = await orms.node();
+        const work = async (em: unknown) => addInvoice(em).then(async () => fixture.lockedKeys());
+        expect(await orm.client.em.transactional(work, { propagation: 'supports' })).toEqual([]);
+      });
+
+      test('a lock that is lost during the last flush stops the commit', async () => {
+        const { orm, service, locks } = await orms.node();
+        const losing = orm.transaction(async (em) => {
+          em.getEventManager().registerSubscriber({ beforeFlush: async () => makeLost(locks, 'invoice') });
+          await service.locked(async () => orm.pay(em, 'late'));
+        });
+        await expect(losing).rejects.toThrow(LockLostError);
+        expect(await database.payments()).toEqual([]);
+      });
+
+      test('a subscriber of the last flush re-enters a kept lock', async () => {
+        const { orm, service } = await orms.node({ wait: '2s' });
+        await orm.transaction(async (em) => {
+          em.getEventManager().registerSubscriber({ beforeFlush: async () => service.locked(() => 1) });
+          await service.locked(async () => orm.pay(em, 'paid'));
+        });
+        expect(await database.payments()).toEqual(['paid']);
+      });
+    });
+  });
+});

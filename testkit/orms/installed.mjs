@@ -1,0 +1,14 @@
+// The set-up copies `packages` to this folder, installs them there, and generates Prisma's clients. They take 900 MB, so
+// they aren't among the packages that everybody installs.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from '../run.mjs';
+
+export const ORMS_FOLDER = join(root, 'node_modules/.cache/orms');
+
+/** Written last. It has the hash of the files that were installed. */
+export const ORMS_STAMP = join(ORMS_FOLDER, 'installed');
+
+export function hasOrms() {
+  return existsSync(ORMS_STAMP);
+}
