@@ -3,24 +3,16 @@
 import { types } from 'node:util';
 import { isAwaitedBy } from '../../engine/holding/awaiter.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
-import { currentEvent, eventStep } from '../../engine/holding/scope-context.js';
+import { currentEvent, eventStep, runningScopes } from '../../engine/holding/scope-context.js';
 import { LockTransactionError } from '../../shared/lock.errors.js';
 import { callerTransactions } from './context.js';
 import { Enlistment, rowGuardsOf } from './enlistment.js';
+import type { Sender } from './isolation.js';
 import type { Transaction } from './transaction.js';
 import { HOW_TO_LOCK_FIRST } from './warnings.js';
 
-/** Who sends statements in a transaction: its own work, or the listeners of one event. */
-interface Sender {
-  hasWritten?: boolean;
-  /** Set once a stale read of this sender has passed. */
-  refusal?: Error;
-}
-
 /** The key of a transaction's own work among its senders. Listeners have the step of their event. */
 const OWN_WORK = 0;
-
-const senders = new WeakMap<Transaction, Map<number, Sender>>();
 
 /** The calls under which a stale read was tried, by sender. They may have taken its error for "not found". */
 const staleCalls = new WeakMap<LockScope, Map<number, Error>>();
@@ -71,6 +63,10 @@ export function onStaleRead(guard: LockScope, transaction: Transaction, beganIn:
  * @throws LockTransactionError if it may rest on a stale read, or belongs to a transaction that can't commit.
  */
 export function onWrite(transaction: Transaction | undefined): void {
+  if (isUnguarded(transaction)) {
+    if (transaction) senderIn(transaction, OWN_WORK).hasWritten = true;
+    return;
+  }
   const steps = currentEvent()?.steps ?? [];
   // A listener's own transaction takes a snapshot of its own.
   const readers = transaction ? [OWN_WORK] : [OWN_WORK, ...steps];
@@ -82,16 +78,22 @@ export function onWrite(transaction: Transaction | undefined): void {
     return;
   }
   // The work may have awaited the read unseen, and passed its result on.
-  transaction.refusal ??= senders.get(transaction)?.get(OWN_WORK)?.refusal;
+  transaction.refusal ??= transaction.senders.get(OWN_WORK)?.refusal;
   if (transaction.refusal) throw transaction.refusal;
   const sender = senderIn(transaction);
   // A listener may have passed its result on in an event.
-  const chain = [sender, ...steps.flatMap((step) => senders.get(transaction)?.get(step) ?? [])];
+  const chain = [sender, ...steps.flatMap((step) => transaction.senders.get(step) ?? [])];
   const refusal = ofCall ?? chain.find((each) => each.refusal)?.refusal;
   // Half of their writes must not commit.
   if (refusal && chain.some(({ hasWritten }) => hasWritten)) transaction.refusal = refusal;
   if (refusal) throw refusal;
   sender.hasWritten = true;
+}
+
+/** Whether nothing can refuse a write. That holds for most, which are outside any lock and event. */
+function isUnguarded(transaction: Transaction | undefined): boolean {
+  if (currentEvent() || runningScopes().length > 0) return false;
+  return !transaction?.refusal && !transaction?.senders.get(OWN_WORK)?.refusal;
 }
 
 function refusalOf(call: LockScope, readers: readonly number[]): Error | undefined {
@@ -106,7 +108,7 @@ function isListenerIn({ beganAt }: Transaction): boolean {
 }
 
 function senderIn(transaction: Transaction, key = isListenerIn(transaction) ? eventStep() : OWN_WORK): Sender {
-  return senders.getOrInsertComputed(transaction, () => new Map()).getOrInsert(key, {});
+  return transaction.senders.getOrInsert(key, {});
 }
 
 /** Without a callback, nothing shows which calls a transaction awaits, so all of them count as awaited. */

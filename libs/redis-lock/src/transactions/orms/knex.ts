@@ -41,10 +41,10 @@ function linkSavepoint(open: Method, tx: object, args: unknown[]): unknown {
   const link = new TraceLink();
   const callback = (inner: unknown): unknown => link.from((work as Method)(inner));
   const savepoint = open.apply(tx, args.with(0, callback)) as PromiseLike<unknown>;
-  const outcome = { then: savepoint.then.bind(savepoint) };
+  const then = savepoint.then.bind(savepoint);
   // Only on demand: with `asCallback`, nobody would handle its rejection.
   let promise: Promise<unknown> | undefined;
-  const linked = (): Promise<unknown> => (promise ??= link.to(outcome));
+  const linked = (): Promise<unknown> => (promise ??= link.to(then));
   intercept(savepoint, 'then', (_, __, handlers) => linked().then(...(handlers as [])));
   intercept(savepoint, 'catch', (_, __, handlers) => linked().catch(...(handlers as [])));
   return savepoint;

@@ -61,7 +61,7 @@ export function interceptorOf(orm: Orm): Interceptor {
       if (!joined && !isThenable(result)) void transaction.end();
     }
     if (!isThenable(result)) return result;
-    const linked = link.to(result);
+    const linked = link.to(result.then.bind(result));
     const onFailure = (error: unknown): never => {
       if (outer) level?.onRolledBack();
       throw error;

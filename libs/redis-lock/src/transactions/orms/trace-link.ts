@@ -25,9 +25,9 @@ export class TraceLink {
     });
   }
 
-  /** Returns what the caller gets in place of the method's result. */
-  to(result: PromiseLike<unknown>): Promise<unknown> {
-    result.then(this.resolve, this.reject);
+  /** Returns what the caller gets in place of the method's result, whose `then` this is. */
+  to(then: PromiseLike<unknown>['then']): Promise<unknown> {
+    void then(this.resolve, this.reject);
     return this.caller;
   }
 }
