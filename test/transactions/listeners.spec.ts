@@ -102,7 +102,7 @@ describeWithRedis('A listener inside a transaction', () => {
       });
 
       test.each([
-        ['a function with a parameter', (_reply: unknown) => undefined, 'staleRead'],
+        ['a function with a parameter', (reply: unknown) => reply, 'staleRead'],
         ['a function without one', () => undefined, 'committed'],
         ['a class', Promise, 'committed'],
       ])("decides its emitter's next write if the event has %s", async (_, field, outcome) => {

@@ -10,8 +10,8 @@ export { hasOrms } from './installed.mjs';
  * @typedef {object} Orm
  * @property {any} client what an application would provide
  * @property {any} root takes the place of `tx` outside a transaction
- * @property {(work: Work) => Promise<any>} transaction
- * @property {(tx: any, work: Work) => Promise<any>} [savepoint]
+ * @property {(work: Work) => Promise<unknown>} transaction
+ * @property {(tx: any, work: Work) => Promise<unknown>} [savepoint]
  * @property {(tx: any) => PromiseLike<number>} countInvoices
  * @property {(tx: any, number: number) => PromiseLike<unknown>} addInvoice
  * @property {(tx: any, name: string) => PromiseLike<unknown>} pay

@@ -76,7 +76,7 @@ describeWithRedis("An ORM's client", () => {
     const client = { with() {}, selectDistinct() {}, transaction: (work: () => Promise<unknown>) => new Chain(work()) };
     await fixture.module({ providers: [{ provide: 'DATABASE', useValue: client }] });
     const result = client.transaction(async () => 1);
-    expect([result instanceof Chain, await result]).toEqual([true, 1]);
+    expect([result instanceof Chain, await (result as unknown)]).toEqual([true, 1]);
     await expect(client.transaction(async () => Promise.reject(new RangeError()))).rejects.toThrow(RangeError);
   });
 

@@ -7,7 +7,7 @@ import { Declined } from '../support/openers.js';
 
 export type OrmName = keyof typeof ORMS;
 export type Orm = Awaited<ReturnType<(typeof ORMS)[OrmName]>>;
-type Work = () => unknown;
+type Args = [work: () => unknown, handed?: unknown];
 
 /** A database that the test reads without the ORM. */
 export interface Tables {
@@ -19,22 +19,22 @@ export interface Tables {
 /** Each method can be handed something after its work. */
 class Service {
   @Locked('invoice')
-  async locked(work: Work, _handed?: unknown): Promise<unknown> {
+  async locked(...[work]: Args): Promise<unknown> {
     return work();
   }
 
   @Locked('invoice', { mode: 'read' })
-  async reading(work: Work, _handed?: unknown): Promise<unknown> {
+  async reading(...[work]: Args): Promise<unknown> {
     return work();
   }
 
   @Idempotent('payment')
-  async once(work: Work, _handed?: unknown): Promise<void> {
+  async once(...[work]: Args): Promise<void> {
     await work();
   }
 
   @Idempotent('charge', { watchTransactions: false })
-  async charge(work: Work, _handed?: unknown): Promise<void> {
+  async charge(...[work]: Args): Promise<void> {
     await work();
   }
 }

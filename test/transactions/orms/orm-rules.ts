@@ -211,7 +211,7 @@ export function describeOrmRules(orms: OrmFixture): void {
       }
       const intercept = (context: ExecutionContext, next: CallHandler) =>
         from(
-          orm.transaction(async (tx) => {
+          orm.transaction(async (tx: unknown) => {
             Object.assign(context.switchToHttp().getRequest<object>(), { tx });
             const body: unknown = await lastValueFrom(next.handle());
             afterHandler();
