@@ -1,5 +1,5 @@
 import { isDeepStrictEqual, types } from 'node:util';
-import { isObject, isPlain } from '../../shared/type-guards.js';
+import { isPlain } from '../../shared/type-guards.js';
 import { LostGetters } from './lost-getters.js';
 import { SerializerRules, type Class } from './serializer-rules.js';
 
@@ -11,6 +11,8 @@ export interface LostClass {
   readonly unknownRules?: true;
   /** The name of its class, if that has no rules of its own, but a discriminator names it. */
   readonly subtype?: string | undefined;
+  /** Set for an error, whose JSON lacks these. Its stack and its cause aren't stored. */
+  readonly error?: { readonly name: string; readonly message: string };
   /** The nearest class that has serialization rules. Any node can find it in class-transformer's registry. */
   readonly base?: {
     readonly name: string;
@@ -21,35 +23,27 @@ export interface LostClass {
   };
 }
 
-/** What JSON loses of one part of a result. */
-export type LostType = 'date' | LostClass;
-
 const UNKNOWN_RULES: LostClass = { unknownRules: true };
 
 interface Description {
   readonly lost: LostClass | undefined;
   readonly getters: LostGetters<LostClass>;
   /** What is lost of an instance that has turned itself into another object. */
-  readonly lostByToJson: (json: object, instance: object) => LostType | undefined;
+  readonly lostByToJson: (json: object, instance: object) => LostClass | undefined;
 }
 
 const descriptions = new WeakMap<object, Description>();
 
 /**
- * Returns what JSON loses of a value, apart from its fields. Instances of one class get the same object.
+ * Returns what JSON loses of an instance, apart from its fields. Instances of one class get the same object.
  * @param json the result of the value's `toJSON`, or else the value.
  */
-export function lostTypeOf(value: object, json: unknown): LostType | undefined {
-  if (Array.isArray(value) || isPlain(value)) return undefined;
-  // A date with another `toJSON` may have lost its zone.
-  if (types.isDate(value)) return json === null || json === value.toISOString() ? 'date' : undefined;
-  if (!isObject(json) || Array.isArray(json) || types.isBoxedPrimitive(json)) return undefined;
+export function lostClassOf(value: object, json: object): LostClass | undefined {
+  if (isPlain(value) || Array.isArray(json) || types.isBoxedPrimitive(json)) return undefined;
   const prototype = Reflect.getPrototypeOf(value) as object;
-  const description = descriptions.get(prototype) ?? describe(prototype);
-  descriptions.set(prototype, description);
+  const description = descriptions.getOrInsertComputed(prototype, describe);
   if (json === value) return description.lost;
-  const lost = description.lostByToJson(json, value);
-  return lost === 'date' ? lost : description.getters.addTo(lost, value, json);
+  return description.getters.addTo(description.lostByToJson(json, value), value, json);
 }
 
 function describe(prototype: object): Description {
@@ -68,7 +62,7 @@ function describe(prototype: object): Description {
   const subtype = rules.subtypes().find((each) => each.prototype === prototype)?.name;
   if (!type) {
     const lost = members.length > 0 || subtype ? { members, subtype } : undefined;
-    return { getters, lost, lostByToJson: (json) => lostTypeOf(json, json) };
+    return { getters, lost, lostByToJson: (json) => lostClassOf(json, json) };
   }
   const base = {
     name: type.name,
@@ -93,9 +87,8 @@ function membersOf(prototypes: readonly object[]): string[] {
  * Returns the function that gives the parts of one type back what they have lost. What it can't restore throws only when
  * it's read, so a caller that ignores it isn't affected.
  */
-export function restorerOf(lost: LostType, refuse: (what: string) => never): (json: unknown) => unknown {
-  if (lost === 'date') return (json) => new Date((json as string | null) ?? NaN);
-  const { members = [], base, unknownRules, subtype } = lost;
+export function classRestorerOf(lost: LostClass, refuse: (what: string) => never): (json: unknown) => unknown {
+  const { members = [], base, unknownRules, subtype, error } = lost;
   const type = base && findClass(base);
   // A rule for a whole class doesn't apply to its subclasses.
   const prototype = type && (base.isInherited ? class extends (type as ObjectConstructor) {} : type).prototype;
@@ -103,17 +96,23 @@ export function restorerOf(lost: LostType, refuse: (what: string) => never): (js
   const isUnrestored = unknownRules ?? (base && !type);
   const constructor = isUnrestored ? refusingClass(refuse) : subtype && findSubtype(subtype, type);
   return (json) => {
-    const part = json as object;
+    const part = error ? toError(json as object, error) : (json as object);
     if (prototype) Object.setPrototypeOf(part, prototype);
     if (constructor) Object.defineProperty(part, 'constructor', { value: constructor, enumerable: false });
     for (const name of unreadable) {
-      if (Object.hasOwn(part, name)) continue;
+      if (Object.hasOwn(part, name) || (error && name === 'toString')) continue;
       const set = (value: unknown): object =>
         Object.defineProperty(part, name, { value, writable: true, enumerable: true });
       Object.defineProperty(part, name, { configurable: true, get: () => refuse(`"${name}"`), set });
     }
     return part;
   };
+}
+
+function toError(fields: object, { name, message }: NonNullable<LostClass['error']>): Error {
+  const error = Object.assign(new Error(message), { stack: `${name}: ${message}` });
+  const ownName = { name: { value: name, writable: true, configurable: true } };
+  return Object.defineProperties(error, { ...ownName, ...Object.getOwnPropertyDescriptors(fields) });
 }
 
 /** The class of that name which has those rules, unless several differ. A new version of the app may have added some. */
