@@ -105,12 +105,15 @@ describeWithRedis('A listener inside a transaction', () => {
         ['a function with a parameter', (reply: unknown) => reply, 'staleRead'],
         ['a function without one', () => undefined, 'committed'],
         ['a class', Promise, 'committed'],
+        ['the data source', undefined, 'committed'],
       ])("decides its emitter's next write if the event has %s", async (_, field, outcome) => {
         const { source, app } = await node();
         const emitter = source.transaction(async (manager) => {
           await manager.query(EARLIER_READ);
           const read = deferred<number>();
-          app.get(EventEmitter2).emit('locked', async () => read.resolve(await nextNumber(manager)), { field });
+          app
+            .get(EventEmitter2)
+            .emit('locked', async () => read.resolve(await nextNumber(manager)), field ? { field } : source);
           await pay(manager, `invoice ${await read.promise}`);
         });
         expect(await outcomeOf(emitter)).toBe(outcome);

@@ -113,6 +113,13 @@ describeWithRedis('Saving an entity under a lock', () => {
           manager.transaction(async (tx) => pass(await load(tx, { lock: { mode: 'pessimistic_write' } }), tx)),
       ],
       [
+        'a DTO',
+        async ({ invoices, manager }) => {
+          const dto = { id: 1, number: 1 };
+          await invoices.locked(dto, async () => manager.save(Invoice, dto));
+        },
+      ],
+      [
         'just inserted',
         async ({ manager, pass }) => {
           await manager.clear(Invoice);

@@ -123,7 +123,7 @@ describe('A locked call in the work of an event', () => {
 
 test('an endless chain of events keeps only the times and steps of the last few', () => {
   const emit = (left: number): unknown => runAsEvent(() => (left > 0 ? emit(left - 1) : currentEvent()));
-  expect(emit(100)).toEqual({ at: expect.anything(), steps: Array(17).fill(expect.any(Number)) });
+  expect(emit(100)).toEqual({ at: expect.anything(), steps: Array(17).fill(expect.any(Number)), hasCallback: false });
 });
 
 describeWithRedis("An app's emitters", () => {

@@ -57,7 +57,7 @@ describeWithRedis('Mongoose', () => {
         await session.commitTransaction(),
         decline(),
       ]);
-      await expect(late).rejects.toThrow();
+      await expect(late).rejects.toThrow('Cannot call abortTransaction after calling commitTransaction');
       await orm.transaction(async (session) => pay(session, 'repeat'));
       expect(await tables.payments()).toEqual(['retry']);
     });

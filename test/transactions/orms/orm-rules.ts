@@ -104,11 +104,11 @@ export function describeOrmRules(orms: OrmFixture): void {
     });
   });
 
-  test('a kept read lock makes way for a write lock of the same transaction', async () => {
+  test.each([{ mode: 'write' as const }, {}])('a kept read lock makes way for its own lock with %j', async (kind) => {
     const { orm, service, locks } = await orms.node();
     await orm.transaction(async (tx) => {
       await service.reading(async () => orm.countInvoices(tx), tx);
-      await locks.run('invoice', async () => orm.addInvoice(tx, 1), { mode: 'write', wait: 0 });
+      await locks.run('invoice', async () => orm.addInvoice(tx, 1), { ...kind, wait: 0 });
     });
     expect([await tables.numbers(), await nest.isLocked('invoice')]).toEqual([[1], false]);
   });

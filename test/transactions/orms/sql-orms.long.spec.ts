@@ -48,6 +48,29 @@ describeWithRedis('Other ORMs', () => {
         expect(await database.numbers()).toEqual([1]);
       });
 
+      test('an awaited commit by hand frees the locks quietly, or rejects after a loss', async () => {
+        const { orm, service, addInvoice, locks } = await orms.node();
+        const after: unknown[] = [];
+        const byHand = async (before: () => unknown) =>
+          orm.transaction(async (tx) => {
+            await addInvoice(tx);
+            await service.locked(async () => [await before(), await tx.commit()]);
+            after.push(await locks.tryRun('invoice', () => 1));
+          });
+        await byHand(() => undefined);
+        expect(orms.warned()).toEqual([]);
+        await expect(byHand(async () => makeLost(locks, 'invoice'))).rejects.toThrow(LockLostError);
+        expect([after, await database.numbers()]).toEqual([[{ ran: true, value: 1 }], [1]]);
+      });
+
+      test('an error right behind a commit by hand repeats no work', async () => {
+        const { orm, service } = await orms.node();
+        const pay = async (tx: unknown, attempt: string) => service.once(async () => orm.pay(tx, attempt), tx);
+        await orm.transaction(async (tx) => [await pay(tx, 'first'), void tx.commit(), decline()]);
+        await orm.transaction(async (tx) => pay(tx, 'repeat'));
+        expect(await database.payments()).toEqual(['first']);
+      });
+
       test('a rollback after a commit by hand changes nothing', async () => {
         const { orm, service } = await orms.node();
         const pay = async (tx: unknown, attempt: string) => service.once(async () => orm.pay(tx, attempt), tx);

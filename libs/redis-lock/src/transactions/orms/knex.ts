@@ -1,8 +1,11 @@
 import { intercept, type Method } from './intercept.js';
+import type { Level } from './level.js';
 import type { Orm } from './orm.js';
 import { TraceLink } from './trace-link.js';
 
 interface Transactor {
+  /** Settles with the outcome of the commit. `commit()` resolves even if that has failed. */
+  readonly executionPromise: Promise<unknown>;
   isCompleted(): boolean;
   rollback(error: unknown): Promise<unknown>;
 }
@@ -18,21 +21,36 @@ export const KNEX: Orm<{ readonly outerTx?: { readonly transactor: unknown } | n
   parent: ({ outerTx }) => outerTx?.transactor,
   follow(tx, level) {
     intercept(tx, 'transaction', linkSavepoint);
+    let committing: Promise<unknown> | undefined;
     intercept(tx, 'rollback', (rollback, self, args) => {
+      // It would reject the transaction's promise, although the commit goes on.
+      if (committing && level.transaction.mayRefuse) return committing;
       if (!tx.isCompleted()) level.onRolledBack();
       return rollback.apply(self, args);
     });
     intercept(tx, 'commit', (commit, self, args) => {
+      if (tx.isCompleted() || !level.commitsByHand) return commit.apply(self, args);
       try {
-        if (!tx.isCompleted()) level.assertCanCommit();
+        level.transaction.assertCanCommit();
       } catch (error) {
-        // Knex reports a failed commit through the transaction's promise, so nobody would handle an error of this call.
-        return tx.rollback(error);
+        return refuse(tx, level, error);
       }
-      return commit.apply(self, args);
+      const ended = tx.executionPromise.then(() => level.commit(), ignore);
+      return (committing = (commit.apply(self, args) as Promise<unknown>).then((reply) => ended.then(() => reply)));
     });
   },
 };
+
+function ignore(): void {}
+
+/** What follows the commit must not run. But without a promise, a callback has nobody to handle that error. */
+function refuse(tx: Transactor, level: Level, error: unknown): Promise<void> {
+  const refused = tx.rollback(error).then(() => {
+    if (level.isAsync) throw error;
+  });
+  refused.catch(ignore);
+  return refused;
+}
 
 /** Knex hides who awaits a savepoint, because the next one waits for its promise too. */
 function linkSavepoint(open: Method, tx: object, args: unknown[]): unknown {

@@ -4,6 +4,8 @@ import type { Transaction } from '../holding/transaction.js';
 
 /** A transaction of an ORM, or one of its savepoints. */
 export class Level {
+  /** Whether its callback has returned a promise. */
+  isAsync = false;
   private readonly beganAt = nextStep();
 
   constructor(
@@ -12,14 +14,18 @@ export class Level {
   ) {}
 
   /**
-   * Call it before a commit by hand, which comes before the check after the callback. It can't wait for the store,
-   * because the callback may go on to a rollback without awaiting its commit.
-   * @throws LockLostError
+   * Whether a commit comes from inside the callback, and so before the check that follows it. Its own check can't wait for
+   * the store, because the callback may go on to a rollback without awaiting it.
    */
-  assertCanCommit(): void {
+  get commitsByHand(): boolean {
     const { transaction } = this;
-    const isByHand = transaction.phase === 'working' && callerTransactions().open.includes(transaction);
-    if (isByHand && !this.isSavepoint) transaction.assertCanCommit();
+    return !this.isSavepoint && transaction.phase === 'working' && callerTransactions().open.includes(transaction);
+  }
+
+  /** Notes the commit, stores the results and releases the locks. */
+  commit(): Promise<void> | undefined {
+    this.onCommitted();
+    return this.isSavepoint ? undefined : this.transaction.end();
   }
 
   onCommitted(): void {

@@ -33,8 +33,7 @@ export const MIKRO_ORM: Orm<EntityManager, EntityManager> = {
       // The last flush comes after the callback, and so after the check of its locks.
       if (event === 'beforeTransactionCommit' && details.transaction === own) level.transaction.assertCanCommit();
       if (event !== 'afterTransactionCommit' || details.transaction !== own) return dispatch.apply(self, args);
-      level.onCommitted();
-      return level.transaction.end()?.then(() => dispatch.apply(self, args)) ?? dispatch.apply(self, args);
+      return level.commit()?.then(() => dispatch.apply(self, args)) ?? dispatch.apply(self, args);
     });
   },
   // Work that uses the injected manager is never handed the transaction's.

@@ -17,10 +17,9 @@ export const MONGODB: Orm = {
     });
     intercept<object>(prototype, 'commitTransaction', async (commit, session, args) => {
       const level = levels.get(session);
-      level?.assertCanCommit();
+      if (level?.commitsByHand) level.transaction.assertCanCommit();
       const result = await commit.apply(session, args);
-      level?.onCommitted();
-      await level?.transaction.end();
+      await level?.commit();
       return result;
     });
   },

@@ -46,6 +46,7 @@ export function interceptorOf(orm: Orm): Interceptor {
       // With its parent's `tx`, the call opens no savepoint.
       if (!outer || given[0] !== parent) enter(given[0], (level = new Level(transaction, outer !== undefined)), self);
       const result = (args[index] as Method).apply(this, given);
+      if (level) level.isAsync = isThenable(result);
       const endsAttempt = !joined && transaction.isOpen && (!orm.awaitsCommit || isThenable(result));
       return link.from(endsAttempt ? endAttempt(transaction, result) : result);
     }

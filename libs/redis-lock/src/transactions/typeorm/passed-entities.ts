@@ -40,6 +40,8 @@ export class PassedEntities {
 
   onUpdate({ entity, databaseEntity, metadata }: EntityEvent, current: RunnerTransaction | undefined): void {
     if (!databaseEntity || current?.hasLockedRows || this.inserted.has(entity as object)) return;
+    // A DTO was never loaded.
+    if (typeof metadata.target === 'function' && !(entity instanceof metadata.target)) return;
     // Any outer lock may have guarded the read, and so may one that a transaction keeps.
     const call = guardsOf(current?.transaction).findLast(({ settings }) => applies('guardsReads', settings));
     if (!call?.args || !withFields(call.args).includes(entity) || callerTransactions().keepsLocksSince(0)) return;
