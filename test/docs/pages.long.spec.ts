@@ -221,7 +221,6 @@ function exampleErrors(): LockError[] {
     new library.LockLostError('k', 'expired', 1),
     new library.FencedError('k', 1, 2),
     new library.LockTransactionError('k', 'staleRead', 'refused'),
-    new library.LockAnswerNotKeptError('k', 'notJson', { result: 1n }),
     new library.LockAnswerNotKeptError('k', 'tooLarge'),
     new library.LockArgumentError('wrong', 'k'),
     new library.LockArgumentError('wrong', 'k', { fromRequest: 'params.id' }),

@@ -86,9 +86,20 @@ describeWithRedisServer('Features built on locks:', () => {
       },
     );
 
+    test('a value of Temporal reaches the other version as its text', async () => {
+      await first.locks.idempotent('payment', () => [Temporal.PlainDate.from('2027-01-31')]);
+      expect(await second.locks.idempotent('payment', () => ['ran again'])).toEqual(['2027-01-31']);
+    });
+
+    test('a result with a BigInt is refused by the other version, which repeats no work', async () => {
+      await Promise.allSettled([first.locks.idempotent('payment', () => 1n)]);
+      const code = first.checkout === release ? 'LOCK_ANSWER_NOT_KEPT' : 'LOCK_UNAVAILABLE';
+      await expect(second.locks.idempotent('payment', () => 'ran again')).rejects.toMatchObject({ code });
+    });
+
     test.each([
       ['tooLarge', 'x'.repeat(200)],
-      ['notJson', 1n],
+      ['notJson', Symbol('result')],
     ])('a call whose result was %s still counts as done', async (reason, result) => {
       await Promise.allSettled([first.locks.idempotent('payment', () => result, { maxBytes: 100 })]);
       await expect(second.locks.idempotent('payment', () => 'ran again')).rejects.toMatchObject({ reason });

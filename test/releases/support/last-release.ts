@@ -5,8 +5,8 @@ import { describeIf } from '../../support/redis.js';
 import { BuiltCommit } from './built-commit.js';
 import type { Checkout } from './checkout.js';
 
-/** 2.0.0, whose nodes run beside today's during a rolling update. */
-const LAST_RELEASE = new BuiltCommit('0a605d1276b26e20c5f6c16f66b954e4492ca8bb');
+/** 3.0.0, whose nodes run beside today's during a rolling update. */
+const LAST_RELEASE = new BuiltCommit('eab4947e76e2b809e5972a3705b687c78b2d2ec3');
 
 const BUILD_TIMEOUT_MS = 10 * 60_000;
 

@@ -30,6 +30,17 @@ describeWithRedis('Other ORMs', () => {
       });
     });
 
+    for (const name of ['Prisma 6', 'Prisma 7'] as const) {
+      describeOrm(name, (orms) => {
+        test("the Decimal of a generated client comes back in an idempotent call's repeat", async () => {
+          const { orm, locks } = await orms.node();
+          const read = async () => locks.idempotent('sum', async () => orm.client.$queryRaw`SELECT 19.9 AS sum`);
+          const [[first], [repeat]] = [await read(), await read()];
+          expect([repeat.sum.constructor, repeat.sum.plus(1).toFixed(2)]).toEqual([first.sum.constructor, '20.90']);
+        });
+      });
+    }
+
     describeOrm('Knex', (orms) => {
       test('a callback that rolls back by hand drops a result', async () => {
         const { orm, service } = await orms.node();
