@@ -55,6 +55,12 @@ test.each([1_500, 5e3, 9e4, 36e5, 864e5, 2592e6, 2 ** 31 - 1, '2592000s'])(
   },
 );
 
+test('a Temporal.Duration has its unit', () => {
+  const keep = Temporal.Duration.from({ milliseconds: 60 });
+  expect(() => assertNotSeconds('keep', keep, 'pay')).not.toThrow();
+  expect(logged({ keep })).toEqual([]);
+});
+
 test('logs each option once', () => {
   expect(logged({ ttl: 30, wait: 5 }, { ttl: 10 }, { wait: 1 })).toHaveLength(2);
 });

@@ -43,6 +43,24 @@ describe('parseDuration', () => {
     expect(() => parse(value)).toThrow(withDetails(/Lock "order": option "ttl"/));
   });
 
+  test.each([
+    ['PT0S', 0],
+    ['PT90M', 5_400_000],
+    ['P1W2DT3H4M5.006S', 788_645_006],
+    ['PT0.001000001S', 2],
+  ])('parses the Temporal.Duration %s as %p ms', (text, ms) => {
+    expect(parse(Temporal.Duration.from(text))).toBe(ms);
+  });
+
+  test.each(['P1M', 'P1Y', '-PT1S', 'P25D'])('rejects the Temporal.Duration %s, and shows it', (text) => {
+    const details = `not in months or years (got Temporal.Duration ${text})`;
+    expect(() => parse(Temporal.Duration.from(text))).toThrow(withDetails(details));
+  });
+
+  test('rejects another type of Temporal', () => {
+    expect(() => parse(Temporal.PlainTime.from('00:30'))).toThrow('such as a Temporal.Duration');
+  });
+
   test('enforces the minimum', () => {
     expect(parse(1, 1)).toBe(1);
     expect(() => parse(0, 1)).toThrow('from 1 ms');

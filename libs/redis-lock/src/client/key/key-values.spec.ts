@@ -47,6 +47,27 @@ test.each(['ObjectId', 'ObjectID'])(
   },
 );
 
+const DAY = Temporal.PlainDate.from('2027-03-01');
+
+test.each([
+  ['a PlainDate', DAY, '2027-03-01'],
+  ['a PlainDate of another calendar', DAY.withCalendar('hebrew'), '2027-03-01'],
+  ['a PlainYearMonth', DAY.toPlainYearMonth(), '2027-03'],
+  ['an Instant', Temporal.Instant.from('2027-03-01T11:00+01:00'), '2027-03-01T10:00:00Z'],
+])('%s gives the same key as its ISO text', (_, value, text) => {
+  const key = fill('k:<id>', text);
+  expect([fill('k:<id>', value), lockKey`k:${value}`.text]).toEqual([key, key]);
+});
+
+test.each([
+  ['ZonedDateTime', DAY.toZonedDateTime('Europe/Paris'), 'toInstant()'],
+  ['PlainDateTime', DAY.toPlainDateTime(), 'toString()'],
+  ['PlainYearMonth', DAY.withCalendar('hebrew').toPlainYearMonth(), 'ISO calendar'],
+])('a %s that no key takes is rejected with a remedy', (type, value, remedy) => {
+  expect(() => fill('k:<id>', value)).toThrow(`is a Temporal.${type},`);
+  expect(() => lockKey`k:${value as never}`).toThrow(remedy);
+});
+
 test('the label of a plain key drops its ids, but keeps the whole namespace', () => {
   expect(LockKey.of('order:7').within('shop:2').label).toBe('shop:2:order:<>');
   expect(lockKey`v:1:${'ann'}`.within('shop').label).toBe('shop:v:1:<>');

@@ -2,11 +2,12 @@ import { isDate } from 'node:util/types';
 import { processName } from '../../../shared/process-name.js';
 import { parseDuration, RETENTION } from '../../../shared/duration.js';
 import { assertKnownOptions, throwInvalidOption, type Subject } from '../../../shared/invalid-option.js';
+import { isAnyTemporal, isTemporal, type TemporalValue } from '../../../shared/temporal.js';
 import { time } from '../../../shared/time.js';
 import { isTime } from '../data/task-record.js';
 
-/** A time: ms since 1970, a `Date`, or ISO 8601 text with its offset, such as `'2026-03-01T02:00Z'`. */
-export type TaskTime = number | Date | string;
+/** A time: ms since 1970, a `Date`, a `Temporal.Instant`, or ISO 8601 text with its offset, such as `'2026-03-01T02:00Z'`. */
+export type TaskTime = number | Date | TemporalValue<'Instant'> | string;
 
 /** Options for resuming a task. */
 export interface ResumeTaskOptions {
@@ -25,12 +26,11 @@ export interface RunTaskOptions extends ResumeTaskOptions {
 
 /** Options for pausing a task. */
 export interface PauseTaskOptions extends ResumeTaskOptions {
-  /** When the pause expires: a time, or a duration from now as text, such as `'8h'`. A tick at that time runs. */
-  until?: TaskTime | undefined;
+  /** When the pause expires: a time, or a duration from now with its unit, such as `'8h'`. A tick at that time runs. */
+  until?: TaskTime | TemporalValue<'Duration'> | undefined;
 }
 
-const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?)(Z|[+-]\d\d:\d\d)$/;
-const TIME_FORMATS = "a Date, ms since 1970, or text with an offset such as '2026-03-01T02:00Z'";
+const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(Z|[+-]\d\d:\d\d)$/;
 
 /** A smaller number is probably seconds since 1970, or a duration. */
 const EARLIEST = Date.UTC(2000, 0);
@@ -42,7 +42,7 @@ export function resolveRunOptions(options: RunTaskOptions, key: string): { tick:
   const subject = { label: 'runTask', key };
   const by = resolveBy(options, ['tick'], subject);
   if (options.tick === undefined) return { tick: undefined, by };
-  const tick = parseTime(options.tick) ?? throwInvalidOption('tick', options.tick, TIME_FORMATS, subject);
+  const tick = parseTime(options.tick) ?? throwInvalidOption('tick', options.tick, timeFormats(options.tick), subject);
   if (tick > time.wallNow()) throwInvalidOption('tick', options.tick, 'in the past', subject);
   return { tick, by };
 }
@@ -55,8 +55,12 @@ export function resolvePauseOptions(options: PauseTaskOptions, key: string): { u
   if (given === undefined) return { until: undefined, by };
   const now = time.wallNow();
   const until = parseTime(given) ?? parseFromNow(given, now);
-  if (until === undefined)
-    return throwInvalidOption('until', given, `a duration such as '8h', ${TIME_FORMATS}`, subject);
+  if (until === undefined) {
+    const duration = isAnyTemporal(given)
+      ? 'a positive duration without months or years, or'
+      : "a duration such as '8h',";
+    return throwInvalidOption('until', given, `${duration} ${timeFormats(given)}`, subject);
+  }
   if (until <= now) throwInvalidOption('until', given, 'in the future', subject);
   return { until, by };
 }
@@ -69,17 +73,29 @@ export function resolveBy(options: ResumeTaskOptions, others: readonly string[],
   return throwInvalidOption('by', by, `a name of up to ${MAX_BY_LENGTH} characters`, subject);
 }
 
+/** What to pass instead of a value that is no time. */
+function timeFormats(given: unknown): string {
+  return isAnyTemporal(given)
+    ? "a Temporal.Instant from the year 2000 on, such as a ZonedDateTime's toInstant()"
+    : "a Date, ms since 1970, or text with an offset such as '2026-03-01T02:00Z'";
+}
+
 function parseTime(value: unknown): number | undefined {
-  const at = typeof value === 'string' ? parseText(value.trim()) : isDate(value) ? value.getTime() : value;
+  const at = toEpochMs(value);
   return isTime(at) && Number.isInteger(at) && at >= EARLIEST ? at : undefined;
+}
+
+function toEpochMs(value: unknown): unknown {
+  if (typeof value === 'string') return parseText(value.trim());
+  if (isTemporal(value, 'Instant')) return value.epochMilliseconds;
+  return isDate(value) ? value.getTime() : value;
 }
 
 /** A duration needs its unit here, because a bare number is a time. */
 function parseFromNow(value: unknown, now: number): number | undefined {
+  const hasUnit = typeof value === 'string' ? /[a-z]/i.test(value) : isTemporal(value, 'Duration');
   try {
-    return typeof value === 'string' && /[a-z]/i.test(value)
-      ? now + parseDuration(value, '', '', RETENTION)
-      : undefined;
+    return hasUnit ? now + parseDuration(value, '', '', RETENTION) : undefined;
   } catch {
     return undefined;
   }
