@@ -12,7 +12,16 @@ import {
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import { Cron, Interval, ScheduleModule, Timeout } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
-import { CronLocked, Idempotent, Leader, Locked, LockedHandler, LockService } from 'nestjs-redis-lock';
+import {
+  CronLocked,
+  Idempotent,
+  Leader,
+  LockDefaults,
+  Locked,
+  LockedHandler,
+  LockService,
+  type Duration,
+} from 'nestjs-redis-lock';
 import { BehaviorSubject, firstValueFrom, lastValueFrom, Observable, take } from 'rxjs';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
@@ -193,4 +202,23 @@ describeWithRedis('Warnings in a Nest application', () => {
     expect([status, JSON.parse(text)]).toEqual([500, { statusCode: 500, message: 'Internal server error' }]);
     expect(fixture.logs.of('error')).toEqual([expect.stringMatching(/^\[DURATION_TOO_SHORT\] .*secret-key/)]);
   });
+});
+
+test.each<[string, (minHold: Duration) => unknown]>([
+  ['@Locked', (minHold) => Locked('a', { minHold })],
+  ['@LockedHandler', (minHold) => LockedHandler('a', { minHold })],
+  ['@Idempotent', (minHold) => Idempotent('a', { minHold })],
+  ['@CronLocked', (minHold) => CronLocked('a', { minHold })],
+  ['@LockDefaults', (minHold) => () => LockDefaults({ minHold })(class Jobs {})],
+  ['@Leader', (minHold) => () => Leader('a', { minHold })(class extends ShortLeader {})],
+])('%s refuses a minHold that looks like seconds', (name, decorator) => {
+  const define = (minHold: Duration) => (): void => {
+    const target = { async run(): Promise<void> {} };
+    (decorator(minHold) as MethodDecorator)(target, 'run', { value: target.run });
+  };
+  for (const seconds of [5, 60, 3_600]) {
+    expect(define(seconds)).toThrow(new RegExp(`^${name} on .*minHold: ${seconds} needs its unit`));
+  }
+  for (const fine of [0, 500, 60_000, '60ms', Temporal.Duration.from('PT60S')] as const)
+    expect(define(fine)).not.toThrow();
 });

@@ -3,6 +3,7 @@ import { LockKey } from '../../client/key/lock-key.js';
 import type { ElectionOptions } from '../../client/election/election.js';
 import type { ElectionCallbacks } from '../../client/election/leader-term.js';
 import { DEFAULT_SETTINGS, resolveLockSettings } from '../../client/options/lock-settings.js';
+import { assertNotSeconds } from '../../shared/duration-unit-warning.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { formatLocation } from '../locked/decorated-method.js';
 import { requireLockService } from '../locked/wrap-method.js';
@@ -56,6 +57,7 @@ export function Leader(
     if (member !== undefined) throw invalid('this is a class decorator. Move it to the provider.');
     if (Reflect.hasOwnMetadata(LEADER, type)) throw invalid('a class can have only one. Use locks.elect() for more.');
     resolveLockSettings(options, DEFAULT_SETTINGS, where, { at: 'election', extra: ['instance'] });
+    assertNotSeconds('minHold', options.minHold, where);
     const { instance, ...own } = options;
     if (instance !== undefined) checkInstanceName(instance, where);
     // This makes Nest fail at startup if the module is missing, instead of never electing a leader.
