@@ -1,5 +1,16 @@
 import { expect, test } from '@jest/globals';
-import { Body, Controller, Headers, Param, ParseFloatPipe, ParseIntPipe, Post, Query, UsePipes } from '@nestjs/common';
+import {
+  Body,
+  Controller,
+  Headers,
+  Param,
+  ParseFloatPipe,
+  ParseIntPipe,
+  Post,
+  Query,
+  StandardSchemaValidationPipe,
+  UsePipes,
+} from '@nestjs/common';
 import { currentLock, FencedHandler, IdempotentHandler, LockedHandler } from 'nestjs-redis-lock';
 import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
@@ -117,12 +128,59 @@ class Vouchers {
   }
 }
 
+let parses = 0;
+
+function schema<Input>(parse: (input: Input) => unknown) {
+  const validate = async (input: unknown): Promise<{ value: unknown }> => (parses++, { value: parse(input as Input) });
+  return { schema: { '~standard': { version: 1, vendor: 'test', validate } } } as const;
+}
+
+@Controller('schema')
+@UsePipes(new StandardSchemaValidationPipe())
+class Seats {
+  @Post('number/:id')
+  @LockedHandler('v:<params.id>')
+  number(@Param('id', schema(Number)) id: number): string {
+    return key(id);
+  }
+
+  @Post('bigint/:id')
+  @LockedHandler('v:<params.id>')
+  async bigint(@Param(schema(({ id }: { id: string }) => ({ id: BigInt(id) }))) params: object): Promise<string> {
+    return key(params);
+  }
+
+  @Post('in-place')
+  @LockedHandler('v:<body.line.id>')
+  inPlace(@Body('line', schema((line: Line) => Object.assign(line, { id: Number(line.id) }))) line: object): string {
+    return key(line);
+  }
+
+  @Post('fenced/:id')
+  @FencedHandler('v:<params.id>')
+  fenced(@Param('id', schema(Number)) id: number): number {
+    return id;
+  }
+
+  @Post('text/:id')
+  @LockedHandler('v:<params.id>')
+  text(@Param('id', schema(String)) id: string): string {
+    return key(id);
+  }
+
+  @Post('hex/:id')
+  @LockedHandler('v:<params.id>')
+  hex(@Param('id', schema((id: string) => parseInt(id, 16))) id: number): string {
+    return key(id);
+  }
+}
+
 describeWithRedis('A value of a request that its handler takes as a number', () => {
   const fixture = NestFixture.use();
   const headers = { 'x-fencing-token': '1', 'idempotency-key': 'a', 'x-store': '007' };
 
   async function start(): Promise<(path: string, id?: unknown) => Promise<unknown>> {
-    const server = await fixture.server({ controllers: [Vouchers, Decoded] });
+    const server = await fixture.server({ controllers: [Vouchers, Decoded, Seats] });
     return async (path, id) => {
       const { status, text } = await server.post(path, { line: { id } }, headers);
       return status === 201 ? text : status;
@@ -134,6 +192,22 @@ describeWithRedis('A value of a request that its handler takes as a number', () 
     for (const id of ['09', '%2B9', '9.0', '0x9', '9e0', '%209', '-0']) expect(await post(`/typed/${id}`)).toBe(400);
     const others = [post('/piped/09'), post('/query?id=09'), post('/dto', '09'), post('/fenced/09')];
     expect(await Promise.all([...others, post('/validated/09')])).toEqual([400, 400, 400, 400, 400]);
+  });
+
+  test('gets a 400 if a schema turns another spelling into that integer', async () => {
+    const post = await start();
+    const send = async (id: string): Promise<unknown[]> =>
+      Promise.all(
+        [`number/${id}`, `bigint/${id}`, 'in-place', `fenced/${id}`].map(async (path) => post(`/schema/${path}`, id)),
+      );
+    expect(await send('09')).toEqual([400, 400, 400, 400]);
+    expect(await send('9')).toEqual(['v:9', 'v:9', 'v:9', '9']);
+  });
+
+  test('keeps its spelling if a schema makes something else of it, and the schema runs once', async () => {
+    const post = await start();
+    parses = 0;
+    expect([await post('/schema/text/09'), await post('/schema/hex/010'), parses]).toEqual(['v:09', 'v:010', 2]);
   });
 
   test('keeps its key if it is canonical, a fraction, too large to be exact or no number', async () => {

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { Injectable, type CallHandler, type ExecutionContext, type NestInterceptor, type Type } from '@nestjs/common';
 import { defer, from, switchMap, type Observable } from 'rxjs';
 import type { FenceOptions } from '../../client/options/fence-options.js';
@@ -6,8 +7,8 @@ import type { KeyTemplate } from '../../client/key/key-template.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { InjectLockService } from '../service/lock-service-token.js';
 import type { LockService } from '../service/lock.service.js';
-import type { DecoratedMethod } from '../locked/decorated-method.js';
-import { spellingCheck } from '../handlers/number-spelling.js';
+import { copyIdentity, type DecoratedMethod, type Method } from '../locked/decorated-method.js';
+import { SpellingCheck } from '../handlers/number-spelling.js';
 import { fillFromRequest, type KeyedRequest } from '../handlers/request-key.js';
 
 /** The interceptor of one `@FencedHandler`. */
@@ -18,7 +19,8 @@ export function fencedHandlerInterceptor(
   options: FenceOptions,
   instance: string | undefined,
 ): Type<NestInterceptor> {
-  const checkSpelling = spellingCheck(method, [template]);
+  const spelling = new SpellingCheck(method, [template]);
+  const requests = spelling.hasSchema ? checkAfterPipes(method, spelling) : undefined;
 
   @Injectable()
   class FencedHandlerInterceptor implements NestInterceptor {
@@ -31,13 +33,29 @@ export function fencedHandlerInterceptor(
       const request = context.switchToHttp().getRequest<KeyedRequest>();
       const header = (request['headers'] as Record<string, string | undefined>)[FENCING_TOKEN_HEADER];
       if (header === undefined && !required) return next.handle();
-      checkSpelling(context);
+      spelling.beforePipes(context);
       const key = fillFromRequest(template, request);
       const token = parseToken(header, key.text);
-      return defer(() => from(this.locks.fence(key, token, options))).pipe(switchMap(() => next.handle()));
+      const handle = (): Observable<unknown> => (requests ? requests.run(context, () => next.handle()) : next.handle());
+      return defer(() => from(this.locks.fence(key, token, options))).pipe(switchMap(handle));
     }
   }
   return FencedHandlerInterceptor;
+}
+
+/** Wraps the handler, since only it sees what the pipes return. Returns the storage in which it finds its request. */
+function checkAfterPipes(
+  { descriptor }: DecoratedMethod,
+  spelling: SpellingCheck,
+): AsyncLocalStorage<ExecutionContext> {
+  const requests = new AsyncLocalStorage<ExecutionContext>();
+  const original = descriptor.value as Method;
+  descriptor.value = copyIdentity(function (this: object, ...args: never[]): unknown {
+    const context = requests.getStore();
+    if (context) spelling.afterPipes(context, args);
+    return original.apply(this, args);
+  }, original);
+  return requests;
 }
 
 function parseToken(header: string | undefined, key: string): number {

@@ -8,6 +8,8 @@ export interface RouteArgument {
   readonly part: string;
   readonly field: string | undefined;
   readonly pipes: readonly unknown[];
+  /** Whether it has the option `schema` of Nest 12. */
+  readonly hasSchema: boolean;
 }
 
 /** The part of a request that each of Nest's parameter decorators reads. */
@@ -22,10 +24,11 @@ const PARTS: Readonly<Record<string, string>> = {
 export function routeArgumentsOf({ target, name }: { target: object; name: PropertyKey }): RouteArgument[] {
   const decorated = (Reflect.getMetadata(ROUTE_ARGS_METADATA, target.constructor, name as string) ?? {}) as Record<
     string,
-    { readonly index: number; readonly data?: unknown; readonly pipes?: readonly unknown[] }
+    { readonly index: number; readonly data?: unknown; readonly pipes?: readonly unknown[]; readonly schema?: unknown }
   >;
-  return Object.entries(decorated).flatMap(([id, { index, data, pipes = [] }]) => {
+  return Object.entries(decorated).flatMap(([id, { index, data, schema, pipes = [] }]) => {
     const part = PARTS[id.split(':')[0] ?? ''];
-    return part === undefined ? [] : { index, part, field: typeof data === 'string' ? data : undefined, pipes };
+    const field = typeof data === 'string' ? data : undefined;
+    return part === undefined ? [] : { index, part, field, pipes, hasSchema: schema !== undefined };
   });
 }
