@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { withRedis } from './running-app.mjs';
 
 /**
- * Uses `nestjs-redis-lock/core` and the command line in a project without Nest.
+ * Uses `nestjs-redis-lock/core`, the command line and `node:test` in a project without Nest.
  *
  * @param {import('./rows.mjs').ScriptRow} row
  * @param {import('./project.mjs').Project} project
@@ -25,6 +25,9 @@ export async function tryScript(row, project, sources) {
   const compilerOptions = { target: 'ES2023', module: 'nodenext', types: ['node'], strict: true, skipLibCheck: false };
   project.write('tsconfig.json', { compilerOptions, files });
   await project.bin('tsc', []);
+  const spec = 'mock-timers.test.mjs';
+  project.write(spec, await readFile(new URL(`script/${spec}`, import.meta.url), 'utf8'));
+  await project.run('node', ['--test', '--test-timeout=60000', spec]);
   await withRedis(async (url) => {
     const env = { REDIS_URL: url };
     await project.run('node', ['worker.mjs'], env);

@@ -6,11 +6,14 @@ import { time } from './time.js';
  */
 export function setTimeoutAfterIo(callback: () => void, ms: number): NodeJS.Timeout {
   const due = time.now() + ms;
-  return time.setTimeout(() => {
+  const timer = time.setTimeout(() => {
+    // The mock timers of `node:test` would repeat this timer forever once it sets an immediate.
+    time.clearTimeout(timer);
     // Only a test's fake clock is exactly on time, and with fake timers an immediate would come a millisecond late.
     if (time.now() === due) callback();
     else time.setImmediate(callback);
   }, ms);
+  return timer;
 }
 
 /**
