@@ -1,6 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { typesPackages } from './rows.mjs';
 
+/** It isn't in the consumer's file, because this repository checks that with Temporal. */
+const WITHOUT_TEMPORAL = `
+// @ts-expect-error the package's types neither need Temporal nor load it
+export type Day = Temporal.PlainDate;
+`;
+
 /**
  * Type-checks code that uses the package, and the package's own types with it.
  *
@@ -9,7 +15,7 @@ import { typesPackages } from './rows.mjs';
  * @param {import('./sources.mjs').Sources} sources
  */
 export async function tryTypes({ typescript }, project, { tarball }) {
-  const consumer = await readFile(new URL('types/consumer.ts', import.meta.url), 'utf8');
+  const consumer = (await readFile(new URL('types/consumer.ts', import.meta.url), 'utf8')) + WITHOUT_TEMPORAL;
   project.write('consumer.mts', consumer);
   project.write('consumer.cts', consumer);
   project.write('consumer.ts', consumer);

@@ -66,11 +66,8 @@ export async function use(manager: EntityManager): Promise<void> {
   attachLocks({}, client);
 }
 
-// @ts-expect-error this app's `lib` lacks Temporal, so the package's types must do without it
-export type Day = Temporal.PlainDate;
-
 // @ts-expect-error without Temporal, a duration still isn't just anything
-createLockClient({ store: 'memory' }).acquire('stock:42', { wait: new Date() });
+void createLockClient({ store: 'memory' }).acquire('stock:42', { wait: new Date() });
 
 export const ready = (health: HealthCheckService, locks: LockHealthIndicator): Promise<HealthCheckResult> =>
   health.check([() => locks.isHealthy('redis', { timeout: '500ms' })]);

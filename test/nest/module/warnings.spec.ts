@@ -213,7 +213,7 @@ test.each<[string, (minHold: Duration) => unknown]>([
   ['@Leader', (minHold) => () => Leader('a', { minHold })(class extends ShortLeader {})],
 ])('%s refuses a minHold that looks like seconds', (name, decorator) => {
   const define = (minHold: Duration) => (): void => {
-    const target = { async run(): Promise<void> {} };
+    const target = { run: async (): Promise<void> => {} };
     (decorator(minHold) as MethodDecorator)(target, 'run', { value: target.run });
   };
   for (const seconds of [5, 60, 3_600]) {

@@ -13,7 +13,7 @@ test('setTimeoutAfterIo calls back once if a tick of node:test ends exactly at i
   // Node mocks this module, but not the globals of Jest's sandbox.
   const timers = process.getBuiltinModule('node:timers');
   for (const name of ['setTimeout', 'clearTimeout', 'setImmediate'] as const) {
-    jest.spyOn(time, name, 'get').mockReturnValue(timers[name] as never);
+    jest.spyOn(time as Record<typeof name, object>, name, 'get').mockReturnValue(timers[name]);
   }
   let calls = 0;
   setTimeoutAfterIo(() => expect(++calls).toBe(1), 1_000);
