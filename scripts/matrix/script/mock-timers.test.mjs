@@ -2,7 +2,6 @@
 import assert from 'node:assert';
 import { test } from 'node:test';
 import { createLockClient } from 'nestjs-redis-lock/core';
-import { makeBusy } from 'nestjs-redis-lock/testing';
 
 const { setImmediate: realSetImmediate } = globalThis;
 const turn = () => new Promise((resolve) => realSetImmediate(resolve));
@@ -17,13 +16,13 @@ await test('a tick that ends exactly at a timer of the library returns', async (
 await test('a wait times out if performance.now() is mocked too', async (t) => {
   t.mock.timers.enable();
   t.mock.method(performance, 'now', () => Date.now());
-  const locks = createLockClient({ store: 'memory', shutdown: { drain: 0 } });
-  await makeBusy(locks, 'report:7');
+  await using locks = createLockClient({ store: 'memory' });
+  const held = await locks.acquire('report:7');
   const refused = assert.rejects(locks.acquire('report:7'), { code: 'LOCK_TIMEOUT' });
   for (let second = 0; second < 6; second++) {
     await turn();
     t.mock.timers.tick(1_000);
   }
   await refused;
-  await locks.close();
+  await held.release();
 });
