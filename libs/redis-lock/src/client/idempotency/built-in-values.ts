@@ -77,5 +77,5 @@ export function builtInRestorerOf(name: string): Restorer | undefined {
 
 function temporalClass(name: string): TemporalClass | undefined {
   const [, short = ''] = /^Temporal\.([A-Z]\w+)$/u.exec(name) ?? [];
-  return (Reflect.get(globalThis, 'Temporal') as Record<string, TemporalClass> | undefined)?.[short];
+  return (Reflect.get(globalThis as object, 'Temporal') as Record<string, TemporalClass> | undefined)?.[short];
 }
