@@ -104,6 +104,12 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
       expect(await locks.isLocked('order')).toBe(false);
     });
 
+    test('does not fail an "await using" block if the key was freed by force', async () => {
+      await using busy = await makeBusy(locks, 'order');
+      await locks.forceRelease(busy.key);
+      expect(await locks.isLocked('order')).toBe(false);
+    });
+
     test('can take the permits of a semaphore, or a write lock', async () => {
       const pool = locks.semaphore('pool', { permits: 3 });
       const busy = await makeBusy(locks, 'pool', { permits: 3, take: 2 });

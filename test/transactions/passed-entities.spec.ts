@@ -103,6 +103,14 @@ describeWithRedis('Saving an entity under a lock', () => {
         async ({ locks, load, pass }) => locks.run('other', async () => pass(await load())),
       ],
       [
+        'loaded in an "await using" block',
+        async ({ locks, load, pass }) => {
+          await using lock = await locks.acquire('other');
+          await pass(await load());
+          lock.assertHeld();
+        },
+      ],
+      [
         'loaded under a lock that the transaction keeps',
         async ({ locks, manager, load, pass }) =>
           manager.transaction('READ COMMITTED', async (tx) => pass(await locks.run('other', async () => load(tx)), tx)),

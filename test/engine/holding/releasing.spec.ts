@@ -1,5 +1,5 @@
-import { describe, expect, test } from '@jest/globals';
-import { LockLostError, type LockHandle } from 'nestjs-redis-lock/core';
+import { describe, expect, jest, test } from '@jest/globals';
+import { LockLostError, type LockHandle, type LockOptions } from 'nestjs-redis-lock/core';
 import { expectBetween } from '../../support/bounds.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents, rejection, timed } from '../../support/outcomes.js';
@@ -147,6 +147,108 @@ describe('Releasing', () => {
     }
     expect(await log.count('release')).toBe(2);
     await fixture.expectNothingLeft();
+  });
+});
+
+describe.each([{ keys: 'order' }, { keys: ['another', 'order'] }])('An "await using" block on $keys', ({ keys }) => {
+  const fixture = VirtualFixture.use();
+
+  /** Takes the signal, loses the lock, and goes on with the work. */
+  async function losing(work: (lock: LockHandle) => unknown, options?: LockOptions): Promise<unknown> {
+    const client = fixture.client();
+    await using lock = await client.acquire(keys, options);
+    expect(lock.signal.aborted).toBe(false);
+    await client.forceRelease('order');
+    return await work(lock);
+  }
+
+  test('throws for a loss that it has not learned of, although it has a signal', async () => {
+    expect(await rejection(losing(() => 'sold'))).toMatchObject({ code: 'LOCK_LOST', key: 'order', reason: 'forced' });
+    await fixture.expectNothingLeft();
+  });
+
+  test('throws for a loss that only the release reveals', async () => {
+    const block = async () => {
+      await using lock = await fixture.client().acquire(keys);
+      await fixture.replaceHolder('order');
+      expect(lock.held).toBe(true);
+    };
+    expect(await rejection(block())).toBeInstanceOf(LockLostError);
+  });
+
+  test('wraps its own error for such a loss', async () => {
+    const own = new Error('sold out');
+    const error = await rejection(losing(async () => Promise.reject(own)));
+    expect(error).toMatchObject({ name: 'SuppressedError', error: { code: 'LOCK_LOST' }, suppressed: own });
+  });
+
+  test.each<[string, (lock: LockHandle) => unknown, unknown]>([
+    ['held', (lock) => lock.held, false],
+    ['lost', (lock) => lock.lost?.reason, 'forced'],
+    ['signal.aborted', (lock) => lock.signal.aborted, true],
+    ['signal.reason', (lock) => lock.signal.reason instanceof LockLostError, true],
+    ['release()', async (lock) => lock.release(), 'lost'],
+  ])('ends normally after a loss that it has read from %s', async (_, read, answer) => {
+    expect(await losing(read)).toBe(answer);
+  });
+
+  test.each<[string, (lock: LockHandle) => unknown]>([
+    ['assertHeld()', (lock) => lock.assertHeld()],
+    ['signal.throwIfAborted()', (lock) => lock.signal.throwIfAborted()],
+  ])('passes on the error of %s unwrapped', async (_, check) => {
+    expect(await rejection(losing(check))).toBeInstanceOf(LockLostError);
+  });
+
+  test("ends normally after a loss with onLost: 'warn'", async () => {
+    expect(await losing(() => 'sold', { onLost: 'warn' })).toBe('sold');
+  });
+
+  test.each([
+    ['ends normally while its lease is valid', 0, 'sold'],
+    ['throws once its lease has ended', 11_000, 'LOCK_LOST'],
+  ])('in an outage %s', async (_, workMs, outcome) => {
+    const client = fixture.client({ commandTimeout: 300 });
+    let restore!: () => void;
+    const block = async () => {
+      await using lock = await client.acquire(keys, { ttl: '10s' });
+      lock.assertHeld();
+      restore = fixture.stopServers();
+      await fixture.sleep(workMs);
+      return 'sold';
+    };
+    expect(await block().catch((error: LockLostError) => error.code)).toBe(outcome);
+    restore();
+  });
+
+  test('makes the timeout of a nested call name lock.run, but not that of another client', async () => {
+    const [client, other] = [fixture.client(), fixture.client()];
+    await using lock = await client.acquire(keys);
+    const nested = async (by = client) => by.run(keys, () => 'entered', { wait: 100 });
+    expect(await rejection(nested())).toMatchObject({ message: expect.stringMatching(/inside lock\.run\(…\)\.$/) });
+    expect(await rejection(nested(other))).toMatchObject({ message: expect.stringContaining('Raise "wait"') });
+    expect(await lock.run(nested)).toBe('entered');
+    expect(fixture.warnings.join()).not.toContain('NOT_AWAITED');
+  });
+
+  test('releases at once while the work of lock.run is running, and logs that once', async () => {
+    const client = fixture.client();
+    const block = async () => {
+      await using lock = await client.acquire(keys);
+      // oxlint-disable-next-line typescript/return-await -- the mistake under test
+      return lock.run(async () => fixture.sleep(100).then(async () => client.isLocked('order')));
+    };
+    expect([await block(), await block()]).toEqual([false, false]);
+    expect(fixture.warnings).toEqual([expect.stringMatching(/NESTED_CALL_NOT_AWAITED.*the work of lock\.run\(\)/)]);
+  });
+
+  test('calls a disposal that a test spies on', async () => {
+    const lock = await fixture.client().acquire(keys);
+    const spy = jest.spyOn(lock, Symbol.asyncDispose);
+    {
+      await using declared = lock;
+      declared.assertHeld();
+    }
+    expect([spy.mock.calls.length, lock.held]).toEqual([1, false]);
   });
 });
 

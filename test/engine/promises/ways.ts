@@ -47,11 +47,14 @@ function nested(outer: Call, more: LockOptions = {}): Call {
   };
 }
 
-const join: Call = async (client, work, { ttl, renew, maxHold }, other) => {
+const join: Call = async (client, work, { ttl, renew, maxHold, onLost }, other) => {
   const first = await other.acquire(KEY, { ttl: '1h' });
   await using lock = await client.join(first.serialize(), { ttl, renew, maxHold });
   await first.release();
-  return await lock.run(async () => work(lock));
+  const result = await lock.run(async () => work(lock));
+  // `join` has no option `onLost`. A block that goes on after a loss releases the lock itself.
+  if (onLost === 'warn') await lock.release();
+  return result;
 };
 
 /** Another process joins, and leaves before the work starts. */

@@ -77,6 +77,15 @@ class VoucherController {
     return this.vouchers[method as 'busy'](id);
   }
 
+  @Get('block/:method/:id/:cleanup')
+  async block(@Param() { method, id, cleanup }: Record<'method' | 'id' | 'cleanup', string>): Promise<string> {
+    await using stack = new AsyncDisposableStack();
+    if (cleanup === 'fails') stack.defer(async () => Promise.reject(new Error('cleanup failed')));
+    await this.locks.forceRelease(stack.use(await this.locks.acquire(['a', 'b'])).keys[0]!);
+    await this.locks.forceRelease(stack.use(await this.locks.acquire('c')).key);
+    return await this.call(method, id);
+  }
+
   @Get('handler/:id/:nothing')
   @LockedHandler('voucher:<params.id:int>', { wait: 0 })
   async handler(): Promise<string> {
@@ -165,6 +174,15 @@ describeWithRedis('Lock errors as HTTP responses', () => {
         { statusCode: 500, message: 'Internal server error' },
       ]);
       expect(fixture.logs.of('error').join()).toMatch(/Lock "voucher:7".*was lost/);
+    });
+
+    test(`a block's error keeps its status on ${platform}, if only lost locks have failed its cleanup`, async () => {
+      const server = await start();
+      await fixture.lockElsewhere('voucher:8');
+      const statuses = [];
+      for (const route of ['missing/7/works', 'busy/8/works', 'missing/7/fails'])
+        statuses.push((await server.get(`/block/${route}`)).status);
+      expect(statuses).toEqual([404, 429, 500]);
     });
 
     test(`a locked method's NotFoundException is a 404 on ${platform}, and the filter gets the same object`, async () => {

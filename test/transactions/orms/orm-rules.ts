@@ -134,6 +134,16 @@ export function describeOrmRules(orms: OrmFixture): void {
       await expect(losing).rejects.toThrow(LockLostError);
       expect(await tables.payments()).toEqual(['receipt']);
     });
+
+    test('in an "await using" block', async () => {
+      const { orm, locks } = await orms.node();
+      const block = async () => {
+        await using lock = await locks.acquire('invoice');
+        await orm.transaction(async (tx) => [await orm.pay(tx, 'late'), await makeLost(locks, lock.key)]);
+      };
+      await expect(block()).rejects.toThrow(LockLostError);
+      expect(await tables.payments()).toEqual([]);
+    });
   });
 
   describe('an idempotent call', () => {

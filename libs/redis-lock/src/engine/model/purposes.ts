@@ -29,7 +29,7 @@ const RULES = {
   followsTransactions: ['call', 'idempotent', 'task', 'election'],
   /** It guards the rows that are read under it. The others only decide whether the work runs. */
   guardsReads: ['call'],
-  /** As a handle that the application keeps, it guards the statements of the transactions around it. */
+  /** As a handle that the application keeps, it guards its `await using` block, and the transactions around it. */
   guardsAsHandle: ['call'],
   /** Its work includes a transaction that it starts by hand and leaves open. */
   adoptsTransactions: ['idempotent', 'task', 'election', 'internal'],

@@ -2,6 +2,7 @@ import type { CallHandler, ExecutionContext, NestInterceptor, Provider } from '@
 import { APP_INTERCEPTOR, ExternalContextCreator, HttpAdapterHost, ModulesContainer } from '@nestjs/core';
 import type { Observable } from 'rxjs';
 import { isLockError } from '../../shared/lock.errors.js';
+import { isObject } from '../../shared/type-guards.js';
 import { HTTP_RESPONSES, toException, type HttpAnswers } from './error-responses.js';
 import { InlineInterceptor, runInterceptorsInline, type Call } from './inline-interceptor.js';
 
@@ -50,8 +51,11 @@ class LockHttpInterceptor extends InlineInterceptor implements NestInterceptor {
     return isAsyncGenerator(value) ? this.mapStreamErrors(value, call) : value;
   }
 
-  override mapError(error: unknown, { type, args }: Call): unknown {
+  override mapError(error: unknown, call: Call): unknown {
+    // `await using` wraps the block's error if a lock fails the cleanup too. As with `run`, the work's own error wins.
+    if (isSuppressedError(error) && isFromLocks(error.error)) return this.mapError(error.suppressed, call);
     if (!isLockError(error)) return error;
+    const { type, args } = call;
     return toException(error, this.responses, type, (name, value) =>
       this.adapterHost.httpAdapter.setHeader(args[1], name, value),
     );
@@ -69,6 +73,16 @@ class LockHttpInterceptor extends InlineInterceptor implements NestInterceptor {
       });
     return chunks;
   }
+}
+
+/** It may come from another realm, as under Jest, so `instanceof` would miss it. */
+function isSuppressedError(value: unknown): value is SuppressedError {
+  return isObject(value) && Reflect.get(value, 'name') === 'SuppressedError';
+}
+
+/** An `AsyncDisposableStack` with several lost locks nests their errors. */
+function isFromLocks(error: unknown): boolean {
+  return isSuppressedError(error) ? isFromLocks(error.error) && isFromLocks(error.suppressed) : isLockError(error);
 }
 
 function isAsyncGenerator(value: unknown): value is AsyncGenerator {

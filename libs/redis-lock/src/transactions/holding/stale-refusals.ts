@@ -3,7 +3,7 @@
 import { types } from 'node:util';
 import { isAwaitedBy } from '../../engine/holding/awaiter.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
-import { currentEvent, eventStep, runningScopes } from '../../engine/holding/scope-context.js';
+import { currentEvent, eventStep, guardingScopes } from '../../engine/holding/scope-context.js';
 import { LockTransactionError } from '../../shared/lock.errors.js';
 import { callerTransactions } from './context.js';
 import { Enlistment, rowGuardsOf } from './enlistment.js';
@@ -92,7 +92,7 @@ export function onWrite(transaction: Transaction | undefined): void {
 
 /** Whether nothing can refuse a write. That holds for most, which are outside any lock and event. */
 function isUnguarded(transaction: Transaction | undefined): boolean {
-  if (currentEvent() || runningScopes().length > 0) return false;
+  if (currentEvent() || guardingScopes().length > 0) return false;
   return !transaction?.refusal && !transaction?.senders.get(OWN_WORK)?.refusal;
 }
 
