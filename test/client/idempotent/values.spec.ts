@@ -3,7 +3,6 @@ import { describe, expect, test } from '@jest/globals';
 import { Exclude, instanceToPlain } from 'class-transformer';
 import * as fc from 'fast-check';
 import type { LockWarning } from 'nestjs-redis-lock/core';
-import { Pool } from 'pg';
 import { ChildProcess } from '../../support/child-process.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';
@@ -11,6 +10,7 @@ import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
 
 const require = createRequire(import.meta.url);
 const [{ Decimal }, { ObjectId }, { DateTime }] = ['decimal.js', 'bson', 'luxon'].map((name) => require(name));
+const { Pool, Result, types } = require('pg');
 const { Temporal } = globalThis as unknown as { Temporal: Record<string, { from(given: unknown): never }> };
 
 const date = fc.date({ noInvalidDate: true, min: new Date('1800-01-01'), max: new Date('2200-01-01') });
@@ -38,7 +38,7 @@ const { any } = fc.letrec((tie) => ({
         .record({ days: fc.nat(), milliseconds: fc.nat(), nanoseconds: fc.nat() })
         .map((each) => Temporal['Duration']!.from(each)),
       fc.tuple(fc.bigInt(), fc.nat(40)).map(([digits, scale]) => new Decimal(`${digits}e-${scale}`)),
-      fc.uint8Array({ minLength: 12, maxLength: 12 }).map((bytes) => new ObjectId(bytes.toHex())),
+      fc.uint8Array({ minLength: 12, maxLength: 12 }).map((bytes) => new ObjectId(Buffer.from(bytes).toString('hex'))),
       fc
         .tuple(fc.nat(), zone, fc.constantFrom('de', 'zh-CN'))
         .map(([seconds, name, locale]) => DateTime.fromSeconds(seconds, { zone: name, locale })),
@@ -119,7 +119,7 @@ describeWithRedis('The repeat of an idempotent call', () => {
   });
 
   test("has the public fields of the result of pg's query", async () => {
-    const result = Object.assign(new (require('pg').Result)('', require('pg').types), {
+    const result = Object.assign(new Result('', types), {
       command: 'UPDATE',
       rowCount: 1,
     });

@@ -77,5 +77,6 @@ export function builtInRestorerOf(name: string): Restorer | undefined {
 
 function temporalClass(name: string): TemporalClass | undefined {
   const [, short = ''] = /^Temporal\.([A-Z]\w+)$/u.exec(name) ?? [];
-  return (Reflect.get(globalThis as object, 'Temporal') as Record<string, TemporalClass> | undefined)?.[short];
+  const { Temporal } = globalThis as { Temporal?: object };
+  return Temporal && (Reflect.get(Temporal, short) as TemporalClass | undefined);
 }

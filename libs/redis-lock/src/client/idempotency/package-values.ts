@@ -77,7 +77,8 @@ const classes = new Map<string, ValueClass>();
 
 /** Returns the type of a value whose `toJSON` has given a primitive, if a repeat can restore it. */
 export function packageTypeOf(value: object, json: unknown): LostValue | undefined {
-  const [module, loader, kind] = sources.getOrInsertComputed(Object(value.constructor), () => sourceOf(value)) ?? [];
+  const type = Object(value.constructor) as object;
+  const [module, loader, kind] = sources.getOrInsertComputed(type, () => sourceOf(value)) ?? [];
   const [text, ...more] = kind?.detailsOf(value as never) ?? [];
   // Null stands for the JSON, so that most values share their type.
   return module && text ? [module, loader, text === json ? null : text, ...more] : undefined;
