@@ -31,7 +31,6 @@ const { any } = fc.letrec((tie) => ({
       fc.uint8Array(),
       fc.uint8Array().map((bytes) => Buffer.from(bytes).subarray(1)),
       fc.webUrl({ withQueryParameters: true }).map((text) => new URL(text)),
-      fc.string().map((message) => new Error(message)),
       zoned,
       ...['Instant', 'PlainDate', 'PlainTime', 'PlainDateTime', 'PlainYearMonth', 'PlainMonthDay'].map(viewOf),
       fc
@@ -97,15 +96,25 @@ describeWithRedis('The repeat of an idempotent call', () => {
     expect(typeof repeat[0]).toBe('bigint');
   });
 
-  test("has an error's name, message and fields, but not its cause", async () => {
-    const error = Object.assign(new TypeError('no funds', { cause: 'secret' }), { ids: new Set([1]) });
-    const repeat = await node().repeatOf(error);
-    expect([repeat instanceof Error, String(repeat), repeat.ids, repeat.cause]).toEqual([
-      true,
-      'TypeError: no funds',
-      new Set([1]),
-      undefined,
-    ]);
+  test("has an error's fields, but not its message, which may hold a password", async () => {
+    const repeat = await node().repeatOf(
+      Object.assign(new TypeError('redis://app:secret@host'), { ids: new Set([1]) }),
+    );
+    expect(repeat.ids).toEqual(new Set([1]));
+    expect(() => repeat.message).toThrow(expect.objectContaining({ code: 'LOCK_ANSWER_NOT_KEPT' }));
+  });
+
+  test('has the value of a getter that returns a new object each time', async () => {
+    const { repeatOf, warnings } = node();
+    const result = {
+      get links() {
+        return { ids: new Set([1]) };
+      },
+      get tags() {
+        return new Set(['a']);
+      },
+    };
+    expect([await repeatOf(result), warnings]).toEqual([{ links: { ids: new Set([1]) }, tags: new Set(['a']) }, []]);
   });
 
   test('hides the excluded fields of an instance inside a Map', async () => {

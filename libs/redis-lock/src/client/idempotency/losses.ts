@@ -40,19 +40,14 @@ export function lossOf(name: string, value: unknown, json: unknown, reserve: (by
     return { type, json: standIn, isStandIn: true };
   }
   if (json === undefined) return CHANGED;
-  if (isObject(json)) return isObject(value) ? lossOfObject(value, json, reserve) : CHANGED;
+  if (isObject(json)) return isObject(value) ? lossOfObject(value, json) : CHANGED;
   const type = builtInTypeOf(value as object, json) ?? packageTypeOf(value as object, json);
   return type ? { type } : CHANGED;
 }
 
-function lossOfObject(value: object, json: object, reserve: (bytes: number) => void): Loss {
+function lossOfObject(value: object, json: object): Loss {
   if (Array.isArray(value) || isPlain(value)) return CHANGED;
   const type = lostClassOf(value, json);
-  if (json === value && types.isNativeError(value)) {
-    const error = { name: String(value.name), message: String(value.message) };
-    reserve(error.message.length);
-    return { type: { ...type, error }, isChanged: value.constructor.name !== 'Error' };
-  }
   return { type, json: publicFieldsOfQuery(value), isChanged: type?.base?.isInherited !== false };
 }
 

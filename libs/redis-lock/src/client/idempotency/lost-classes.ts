@@ -11,8 +11,6 @@ export interface LostClass {
   readonly unknownRules?: true;
   /** The name of its class, if that has no rules of its own, but a discriminator names it. */
   readonly subtype?: string | undefined;
-  /** Set for an error, whose JSON lacks these. Its stack and its cause aren't stored. */
-  readonly error?: { readonly name: string; readonly message: string };
   /** The nearest class that has serialization rules. Any node can find it in class-transformer's registry. */
   readonly base?: {
     readonly name: string;
@@ -88,7 +86,7 @@ function membersOf(prototypes: readonly object[]): string[] {
  * it's read, so a caller that ignores it isn't affected.
  */
 export function classRestorerOf(lost: LostClass, refuse: (what: string) => never): (json: unknown) => unknown {
-  const { members = [], base, unknownRules, subtype, error } = lost;
+  const { members = [], base, unknownRules, subtype } = lost;
   const type = base && findClass(base);
   // A rule for a whole class doesn't apply to its subclasses.
   const prototype = type && (base.isInherited ? class extends (type as ObjectConstructor) {} : type).prototype;
@@ -96,23 +94,17 @@ export function classRestorerOf(lost: LostClass, refuse: (what: string) => never
   const isUnrestored = unknownRules ?? (base && !type);
   const constructor = isUnrestored ? refusingClass(refuse) : subtype && findSubtype(subtype, type);
   return (json) => {
-    const part = error ? toError(json as object, error) : (json as object);
+    const part = json as object;
     if (prototype) Object.setPrototypeOf(part, prototype);
     if (constructor) Object.defineProperty(part, 'constructor', { value: constructor, enumerable: false });
     for (const name of unreadable) {
-      if (Object.hasOwn(part, name) || (error && name === 'toString')) continue;
+      if (Object.hasOwn(part, name)) continue;
       const set = (value: unknown): object =>
         Object.defineProperty(part, name, { value, writable: true, enumerable: true });
       Object.defineProperty(part, name, { configurable: true, get: () => refuse(`"${name}"`), set });
     }
     return part;
   };
-}
-
-function toError(fields: object, { name, message }: NonNullable<LostClass['error']>): Error {
-  const error = Object.assign(new Error(message), { stack: `${name}: ${message}` });
-  const ownName = { name: { value: name, writable: true, configurable: true } };
-  return Object.defineProperties(error, { ...ownName, ...Object.getOwnPropertyDescriptors(fields) });
 }
 
 /** The class of that name which has those rules, unless several differ. A new version of the app may have added some. */
