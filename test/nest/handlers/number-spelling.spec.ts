@@ -204,6 +204,21 @@ describeWithRedis('A value of a request that its handler takes as a number', () 
     expect(await send('9')).toEqual(['v:9', 'v:9', 'v:9', '9']);
   });
 
+  test('is still fenced under a schema if the decorator is called by hand', async () => {
+    @Controller()
+    class Generated {
+      @Post(':id')
+      save(@Param('id', schema(Number)) id: number): number {
+        return id;
+      }
+    }
+    const { prototype } = Generated;
+    FencedHandler('v:<params.id>')(prototype, 'save', Object.getOwnPropertyDescriptor(prototype, 'save')!);
+    const server = await fixture.server({ controllers: [Generated] });
+    const send = async (token: string) => (await server.post('/9', {}, { 'x-fencing-token': token })).status;
+    expect([await send('5'), await send('4')]).toEqual([201, 409]);
+  });
+
   test('keeps its spelling if a schema makes something else of it, and the schema runs once', async () => {
     const post = await start();
     parses = 0;

@@ -1,5 +1,4 @@
-import { addInterceptor } from '../handlers/handler-interceptors.js';
-import { fencedHandlerInterceptor } from './fenced-handler.interceptor.js';
+import { addFencingInterceptor } from './fenced-handler.interceptor.js';
 import { resolveFenceOptions, type FenceOptions } from '../../client/options/fence-options.js';
 import { checkInstanceName } from '../service/lock-service-token.js';
 import { parseRequestTemplate } from '../handlers/request-key.js';
@@ -49,6 +48,6 @@ export function FencedHandler(key: string, options: FencedHandlerOptions = {}): 
     resolveFenceOptions(fence, where);
     assertNotSeconds('keep', fence.keep, where);
     addWrittenTemplates(method, key, instance);
-    addInterceptor(method, fencedHandlerInterceptor(method, template, required, fence, instance), instance);
+    addFencingInterceptor(method, template, required, fence, instance);
   };
 }

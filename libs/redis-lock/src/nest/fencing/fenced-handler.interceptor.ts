@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { Injectable, type CallHandler, type ExecutionContext, type NestInterceptor, type Type } from '@nestjs/common';
+import { Injectable, type CallHandler, type ExecutionContext, type NestInterceptor } from '@nestjs/common';
 import { defer, from, switchMap, type Observable } from 'rxjs';
 import type { FenceOptions } from '../../client/options/fence-options.js';
 import { FENCING_TOKEN_HEADER } from '../../client/fencing-headers.js';
@@ -8,19 +8,20 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 import { InjectLockService } from '../service/lock-service-token.js';
 import type { LockService } from '../service/lock.service.js';
 import { copyIdentity, type DecoratedMethod, type Method } from '../locked/decorated-method.js';
+import { addInterceptor } from '../handlers/handler-interceptors.js';
 import { SpellingCheck } from '../handlers/number-spelling.js';
 import { fillFromRequest, type KeyedRequest } from '../handlers/request-key.js';
 
-/** The interceptor of one `@FencedHandler`. */
-export function fencedHandlerInterceptor(
+/** Adds the interceptor of one `@FencedHandler`. */
+export function addFencingInterceptor(
   method: DecoratedMethod,
   template: KeyTemplate,
   required: boolean,
   options: FenceOptions,
   instance: string | undefined,
-): Type<NestInterceptor> {
+): void {
   const spelling = new SpellingCheck(method, [template]);
-  const requests = spelling.hasSchema ? checkAfterPipes(method, spelling) : undefined;
+  const requests = spelling.hasSchema ? new AsyncLocalStorage<ExecutionContext>() : undefined;
 
   @Injectable()
   class FencedHandlerInterceptor implements NestInterceptor {
@@ -40,22 +41,23 @@ export function fencedHandlerInterceptor(
       return defer(() => from(this.locks.fence(key, token, options))).pipe(switchMap(handle));
     }
   }
-  return FencedHandlerInterceptor;
+  // First, because code that calls the decorator by hand may never install the wrapper.
+  addInterceptor(method, FencedHandlerInterceptor, instance);
+  if (requests) checkAfterPipes(method, spelling, requests);
 }
 
-/** Wraps the handler, since only it sees what the pipes return. Returns the storage in which it finds its request. */
+/** Wraps the handler, since only it sees what the pipes return. */
 function checkAfterPipes(
   { descriptor }: DecoratedMethod,
   spelling: SpellingCheck,
-): AsyncLocalStorage<ExecutionContext> {
-  const requests = new AsyncLocalStorage<ExecutionContext>();
+  requests: AsyncLocalStorage<ExecutionContext>,
+): void {
   const original = descriptor.value as Method;
   descriptor.value = copyIdentity(function (this: object, ...args: never[]): unknown {
     const context = requests.getStore();
     if (context) spelling.afterPipes(context, args);
     return original.apply(this, args);
   }, original);
-  return requests;
 }
 
 function parseToken(header: string | undefined, key: string): number {
