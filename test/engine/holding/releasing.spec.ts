@@ -199,6 +199,26 @@ describe.each([{ keys: 'order' }, { keys: ['another', 'order'] }])('An "await us
     expect(await rejection(losing(check))).toBeInstanceOf(LockLostError);
   });
 
+  test('ends normally after a loss that a listener of its signal has heard', async () => {
+    const client = fixture.client();
+    const heard: string[] = [];
+    {
+      await using lock = await client.acquire(keys);
+      lock.signal.addEventListener('abort', ({ type }) => heard.push(type));
+      await client.forceRelease('order');
+    }
+    expect(heard).toEqual(['abort']);
+  });
+
+  test('logs nothing if it is inside lock.run', async () => {
+    const lock = await fixture.client().acquire(keys);
+    await lock.run(async () => {
+      await using _ = lock;
+      await fixture.sleep(1);
+    });
+    expect([lock.held, fixture.warnings]).toEqual([false, []]);
+  });
+
   test("ends normally after a loss with onLost: 'warn'", async () => {
     expect(await losing(() => 'sold', { onLost: 'warn' })).toBe('sold');
   });
