@@ -213,8 +213,9 @@ describe.each([{ keys: 'order' }, { keys: ['another', 'order'] }])('An "await us
   test('logs nothing if it is inside lock.run', async () => {
     const lock = await fixture.client().acquire(keys);
     await lock.run(async () => {
-      await using _ = lock;
+      await using declared = lock;
       await fixture.sleep(1);
+      declared.assertHeld();
     });
     expect([lock.held, fixture.warnings]).toEqual([false, []]);
   });

@@ -16,6 +16,7 @@ export const FORMATS: readonly Format[] = [
   { commit: 'c8c93ecfadd06ee95382e5f8e891f3ffe2f5798e' },
   { commit: 'b752980e1379e9254e054f91d4a62e8b8737566e' },
   { commit: 'ac4c6253fecbd4212e0b888cc38a796f667ca282' },
+  { commit: '22b605662acc56f39bd5c8204aac02559d5a93b7' },
 ];
 
 /** Whether `commit` stores what the commit `first` introduced. Both may be short hashes. */

@@ -1,5 +1,6 @@
 // What the capture and the spec have to agree on.
 import 'reflect-metadata';
+import { createRequire } from 'node:module';
 import { Exclude, Type } from 'class-transformer';
 import { CronJob } from 'cron';
 
@@ -61,6 +62,23 @@ Type(() => Object, { discriminator })(Wallet.prototype, 'means');
 
 /** Only a discriminator names the class of its field. */
 export const SUBTYPED_RESULT = new Wallet();
+
+const require = createRequire(import.meta.url);
+const [{ Decimal }, { ObjectId }, { DateTime }] = ['decimal.js', 'bson', 'luxon'].map((name) => require(name));
+
+/** Results with each value that comes back. JSON has a form of those in `texts`, and none of those in `standIns`. */
+export const VALUE_RESULTS = Object.entries({
+  texts: [
+    undefined,
+    new URL('https://example.com/a?b'),
+    Temporal.ZonedDateTime.from('2026-03-02T03:00[Europe/Paris]'),
+    Temporal.Duration.from({ milliseconds: 1_500 }),
+    new Decimal('19.90'),
+    new ObjectId('507f1f77bcf86cd799439011'),
+    DateTime.fromMillis(MONDAY, { zone: 'Asia/Shanghai', locale: 'zh-CN' }),
+  ] as unknown[],
+  standIns: [2n ** 64n, NaN, new Map([[1n, new Set([new Date(MONDAY)])]]), Buffer.from('茶'), new Uint8Array([1, 2])],
+});
 
 export const BUYERS = [1, 2, 2 ** 31 - 1];
 export const CATALOGUE = { items: [{ id: 1, name: '茶 🍵', cents: 450 }] };

@@ -1,4 +1,5 @@
 // Opens what each format's commit has stored. The data is loaded unchanged, and the clocks are set back to its capture.
+import { inspect } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { instanceToPlain } from 'class-transformer';
 import type { Redis } from 'ioredis';
@@ -36,6 +37,7 @@ import {
   THURSDAY,
   TUESDAY,
   TYPED_RESULT,
+  VALUE_RESULTS,
   WEDNESDAY,
 } from './scene.js';
 
@@ -231,6 +233,13 @@ function libraryTests(name: string): void {
       test('a result gets the subtype back that a discriminator names', async () => {
         const wallet = await locks.idempotent('result:subtyped', () => ({}));
         expect(instanceToPlain(wallet)).toEqual({ means: { iban: 'DE89', kind: 'transfer' } });
+      });
+    }
+
+    if (has('22b6056')) {
+      test.each(VALUE_RESULTS)('a result gets its values back from %s', async (key, result) => {
+        const repeat = await locks.idempotent(`result:${key}`, (): unknown[] => []);
+        expect(inspect(repeat, { depth: 4 })).toBe(inspect(result, { depth: 4 }));
       });
     }
 
