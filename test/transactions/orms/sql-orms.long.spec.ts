@@ -36,7 +36,8 @@ describeWithRedis('Other ORMs', () => {
           const { orm, locks } = await orms.node();
           const read = async () => locks.idempotent('sum', async () => orm.client.$queryRaw`SELECT 19.9 AS sum`);
           const [[first], [repeat]] = [await read(), await read()];
-          expect([repeat.sum.constructor, repeat.sum.plus(1).toFixed(2)]).toEqual([first.sum.constructor, '20.90']);
+          expect([first.sum.constructor.isDecimal(repeat.sum), repeat.sum.plus(1).toFixed(2)]).toEqual([true, '20.90']);
+          expect(await orm.client.$queryRaw`SELECT ${repeat.sum}::numeric = 19.9 AS same`).toEqual([{ same: true }]);
         });
       });
     }

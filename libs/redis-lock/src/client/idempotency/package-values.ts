@@ -86,7 +86,12 @@ export function packageTypeOf(value: object, json: unknown): LostValue | undefin
 
 function sourceOf(value: object): [string, Loader, Kind] | undefined {
   for (const [module, kind] of KINDS) {
-    const loader = kind.fits(value) && LOADERS.find((each) => classOf(module, each, kind) === value.constructor);
+    // An app with two databases has two generated copies, and each client takes the values of either.
+    const isFrom = (loader: Loader): boolean =>
+      loader === 'generated'
+        ? generatedCopies(module).some(({ Decimal }) => Decimal === value.constructor)
+        : classOf(module, loader, kind) === value.constructor;
+    const loader = kind.fits(value) && LOADERS.find(isFrom);
     if (loader) return [module, loader, kind];
   }
   return undefined;
@@ -108,8 +113,7 @@ function classOf(module: string, loader: Loader, kind: Kind): ValueClass | undef
 
 /** Loads a module as the app's entry file would, or else a file in its working directory. */
 function load(module: string, loader: Loader): Exports {
-  if (loader === 'generated')
-    return (module.startsWith('@prisma/') && loadedExports(PRISMA_RUNTIME).find(({ Decimal }) => Decimal)) || {};
+  if (loader === 'generated') return generatedCopies(module)[0] ?? {};
   for (const from of [process.argv[1] ?? '', join(process.cwd(), 'index.js')]) {
     try {
       // webpack would replace a direct call.
@@ -123,6 +127,10 @@ function load(module: string, loader: Loader): Exports {
     }
   }
   return {};
+}
+
+function generatedCopies(module: string): Exports[] {
+  return module.startsWith('@prisma/') ? loadedExports(PRISMA_RUNTIME).filter(({ Decimal }) => Decimal) : [];
 }
 
 /** An entry in the `exports` of a package. */
