@@ -117,6 +117,10 @@ describeWithRedis('The repeat of an idempotent call', () => {
     expect([await repeatOf(result), warnings]).toEqual([{ links: { ids: new Set([1]) }, tags: new Set(['a']) }, []]);
   });
 
+  test('has the JSON of an object without a prototype', async () => {
+    expect(await node().repeatOf([{ __proto__: null, toJSON: () => 'abc' }])).toEqual(['abc']);
+  });
+
   test('hides the excluded fields of an instance inside a Map', async () => {
     class User {
       id = 1;

@@ -64,7 +64,9 @@ Type(() => Object, { discriminator })(Wallet.prototype, 'means');
 export const SUBTYPED_RESULT = new Wallet();
 
 const require = createRequire(import.meta.url);
-const [{ Decimal }, { ObjectId }, { DateTime }] = ['decimal.js', 'bson', 'luxon'].map((name) => require(name));
+const { Decimal } = require('decimal.js') as typeof import('decimal.js');
+const { ObjectId } = require('bson') as typeof import('bson');
+const { DateTime } = require('luxon') as { DateTime: { fromMillis(at: number, options: object): object } };
 
 /** Results with each value that comes back. JSON has a form of those in `texts`, and none of those in `standIns`. */
 export const VALUE_RESULTS = Object.entries({

@@ -13,6 +13,16 @@ test("an entered context lasts for the caller's work, but doesn't reach the next
   expect(socket.runInAsyncScope(() => asyncContext.getStore())).toBeUndefined();
 });
 
+test('an entered context outlasts a nested event of the same emitter', () => {
+  const [emitter, context] = [new AsyncResource('Emitter'), {}];
+  const afterNested = emitter.runInAsyncScope(() => {
+    enterContext(context);
+    emitter.runInAsyncScope(() => undefined);
+    return asyncContext.getStore();
+  });
+  expect([afterNested === context, emitter.runInAsyncScope(() => asyncContext.getStore())]).toEqual([true, undefined]);
+});
+
 test("background work preserves the caller's context in a tracer that uses async hooks", () => {
   // Such a tracer keeps a stack, and pops it even after a resource that it doesn't know.
   const stack = ['request'];

@@ -36,7 +36,7 @@ const DECIMAL: Kind<{ valueOf(): string }> = {
 };
 
 const OBJECT_ID: Kind<{ toHexString(): string }> = {
-  fits: (value) => value.constructor.name === 'ObjectId' && 'toHexString' in value,
+  fits: (value) => 'toHexString' in value && value.constructor.name === 'ObjectId',
   classIn: ({ ObjectId, Types }) => Types?.ObjectId ?? ObjectId,
   detailsOf: (value) => [value.toHexString()],
   make: (type, text) => new type(text),
