@@ -63,13 +63,16 @@ describeWithRedis('Other ORMs', () => {
       test('an awaited commit by hand frees the locks quietly, or rejects after a loss', async () => {
         const { orm, service, addInvoice, locks } = await orms.node();
         const after: unknown[] = [];
-        const byHand = async (before: () => unknown) =>
-          orm.transaction(async (tx) => {
-            await addInvoice(tx);
-            await service.locked(async () => [await before(), await tx.commit()]);
-            after.push(await locks.tryRun('invoice', () => 1));
-          });
+        const work = async (tx: { commit(): Promise<unknown> }, before: () => unknown) => {
+          await addInvoice(tx);
+          await service.locked(async () => [await before(), await tx.commit()]);
+          after.push(await locks.tryRun('invoice', () => 1));
+        };
+        let callback: Promise<void> | undefined;
+        const byHand = async (before: () => unknown) => orm.transaction((tx) => (callback = work(tx, before)));
         await byHand(() => undefined);
+        // Knex's promise settles with the commit, while the callback goes on.
+        await callback;
         expect(orms.warned()).toEqual([]);
         await expect(byHand(async () => makeLost(locks, 'invoice'))).rejects.toThrow(LockLostError);
         expect([after, await database.numbers()]).toEqual([[{ ran: true, value: 1 }], [1]]);
