@@ -40,6 +40,9 @@ const HANGS_MS = 800;
  */
 const DOWN_AFTER_MS = 2_500;
 
+/** By this time after a fault, every process listens to every Sentinel again, in ms. */
+const LISTENING_AFTER_MS = 2_000;
+
 /** Short enough that the library checks idle connections between two faults, in ms. */
 const keepAlive = 1_000;
 
@@ -130,6 +133,12 @@ async function sentinel(args) {
     const synced = await Promise.allSettled(others.map(isInSync));
     return synced.some((one) => one.status === 'fulfilled' && one.value);
   };
+  const untilReplaced = async (/** @type {RedisServer} */ master) =>
+    until('all Sentinels name another master', async () => !(await group.namedMasters()).has(master.port));
+  /** The Sentinels take long to demote an old master, and until then locks wait for no replica. */
+  const mayDemote = async (/** @type {RedisServer} */ master, /** @type {number} */ pick) => {
+    if (pick < 0.75) await toAll([master], 'REPLICAOF', '127.0.0.1', String((await group.currentMaster()).port));
+  };
   return {
     options: { connection },
     behind: (natMap) => ({ connection: { ...connection, natMap, keepAlive } }),
@@ -144,10 +153,16 @@ async function sentinel(args) {
         const master = await group.currentMaster();
         await master.kill();
         // Wait for the failover, or the Sentinels treat the restarted server as master.
-        await until('all Sentinels name another master', async () => !(await group.namedMasters()).has(master.port));
+        await untilReplaced(master);
         await master.start();
-        // The Sentinels take long to demote it, and until then locks wait for no replica.
-        if (pick < 0.75) await toAll([master], 'REPLICAOF', '127.0.0.1', String((await group.currentMaster()).port));
+        await mayDemote(master, pick);
+      },
+      'planned failover': async (pick) => {
+        await Promise.all([group.untilSettled(), sleep(LISTENING_AFTER_MS)]);
+        const master = await group.currentMaster();
+        await group.failOver();
+        await untilReplaced(master);
+        await mayDemote(master, pick);
       },
       'Sentinel restarted': async (pick) => at(group.sentinels, pick).restart(),
       'replica killed': async (pick) => {

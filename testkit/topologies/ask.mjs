@@ -22,8 +22,14 @@ export function ask(server, ...command) {
  */
 export const askPatiently = (server, ...command) => send(server, command, 20_000);
 
-/** @param {ServerProcess} server @param {(string | number)[]} command @param {number} timeoutMs */
-async function send(server, [name = '', ...args], timeoutMs) {
+/**
+ * Resends the command if the server closes the connection: a Sentinel kills all clients of a server whose role it changes.
+ *
+ * @param {ServerProcess} server @param {(string | number)[]} command @param {number} timeoutMs
+ * @returns {Promise<unknown>}
+ */
+async function send(server, command, timeoutMs, retries = 2) {
+  const [name = '', ...args] = command;
   const redis = new Redis({
     host: '127.0.0.1',
     port: server.port,
@@ -38,9 +44,14 @@ async function send(server, [name = '', ...args], timeoutMs) {
     retryStrategy: () => null,
   });
   redis.on('error', () => {}); // the command rejects as well
+  let wasConnected = false;
+  redis.once('connect', () => (wasConnected = true));
   try {
     await redis.connect();
     return await redis.call(String(name), ...args);
+  } catch (error) {
+    if (!wasConnected || retries === 0 || !String(error).includes('Connection is closed')) throw error;
+    return await send(server, command, timeoutMs, retries - 1);
   } finally {
     redis.disconnect();
   }

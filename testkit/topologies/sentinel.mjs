@@ -92,6 +92,16 @@ export class SentinelGroup {
     return new Set(await Promise.all(this.#ports()));
   }
 
+  /** Waits until all replicas are in sync, and every Sentinel knows them and the other Sentinels. */
+  async untilSettled() {
+    const { nodes, sentinels } = this;
+    await until('every sentinel knows all others', async () => {
+      const master = await this.currentMaster();
+      const areInSync = await all(nodes, async (node) => node === master || isInSync(node));
+      return areInSync && all(sentinels, (sentinel) => sentinel.knowsAll(nodes.length - 1, sentinels.length));
+    });
+  }
+
   /** Starts a manual failover, as soon as the first Sentinel knows a replica to promote. */
   async failOver() {
     const leader = /** @type {SentinelServer} */ (this.sentinels[0]);
@@ -138,10 +148,9 @@ export async function startSentinelGroup(options = {}) {
     const create = (/** @type {number} */ port) => new SentinelServer(program, port, watches);
     const sentinels = await together(Array.from({ length: sentinelCount }, () => startServer(create)));
     started.push(...sentinels);
-    await until('every sentinel knows all others', () =>
-      all(sentinels, (sentinel) => sentinel.knowsAll(replicaCount, sentinelCount)),
-    );
-    return new SentinelGroup([master, ...replicas], sentinels);
+    const group = new SentinelGroup([master, ...replicas], sentinels);
+    await group.untilSettled();
+    return group;
   } catch (error) {
     await stopAll(started);
     throw error;

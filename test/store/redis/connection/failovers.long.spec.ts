@@ -25,7 +25,7 @@ describeWithRedisServer('A connection through a Sentinel', () => {
     const proxy = await Network.to(sentinel.port);
     fixture.closeLater(() => proxy.close());
     const connection = { ...group.connection, sentinels: [{ host: '127.0.0.1', port: proxy.port }] };
-    const listening = async (channels = 2) =>
+    const listening = async (channels = 3) =>
       waitFor(async () => String(await askPatiently(sentinel, 'CLIENT', 'LIST')).includes(` sub=${channels} `));
     return { group, sentinel, master, replica, proxy, connection, listening };
   }
@@ -69,6 +69,15 @@ describeWithRedisServer('A connection through a Sentinel', () => {
     proxy.rewrite('+switch-master', () => '+another-event');
     await group.failOver();
     expect(await port).toBe(replica.port);
+  });
+
+  test('leaves the old master before a promotion is announced, and returns if that is stuck', async () => {
+    const { group, sentinel, master, replica, connection, listening } = await start();
+    await askPatiently(replica, 'ACL', 'SETUSER', 'default', '-slaveof', '-replicaof');
+    const port = nextPort(await open(connection));
+    await listening();
+    await askPatiently(sentinel, 'SENTINEL', 'FAILOVER', String(group.connection.name));
+    expect(await port).toBe(master.port);
   });
 
   /** The port of a server whose backlog is full, so that an attempt to connect gets no reply. */

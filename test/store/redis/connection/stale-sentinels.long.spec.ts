@@ -19,7 +19,7 @@ describeWithRedisServer('A connection through two Sentinels that name different 
     fixture.closeLater(group.stop);
     const sentinel = group.sentinels[0]!;
     const listeners = async (): Promise<string[]> =>
-      String(await askPatiently(sentinel, 'CLIENT', 'LIST')).match(/^id=\d+(?=.* sub=2 )/gm) ?? [];
+      String(await askPatiently(sentinel, 'CLIENT', 'LIST')).match(/^id=\d+(?=.* sub=3 )/gm) ?? [];
     return { group, sentinel, master: group.nodes[0]!, replica: group.nodes[1]!, listeners };
   }
 
@@ -96,7 +96,7 @@ describeWithRedisServer('A connection through two Sentinels that name different 
     const redis = openRedis({ name: 'locks', sentinels }, 600_000).on('error', () => {});
     fixture.closeLater(() => redis.disconnect());
     await once(redis, 'ready');
-    await waitFor(async () => String(await askPatiently(discovered, 'CLIENT', 'LIST')).includes(' sub=2 '));
+    await waitFor(async () => String(await askPatiently(discovered, 'CLIENT', 'LIST')).includes(' sub=3 '));
     // Our Sentinel still greets this address, and would adopt the other master if it got a greeting back.
     await askPatiently(group.sentinels[0]!, 'ACL', 'SETUSER', 'default', '-publish');
     const config = [`port ${discovered.port}`, 'bind 127.0.0.1', `sentinel monitor locks 127.0.0.1 ${theirs.port} 2`];

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { storeContract } from 'nestjs-redis-lock/testing';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { Network } from '../../../../testkit/network/network.mjs';
-import { ask } from '../../../../testkit/topologies/ask.mjs';
+import { ask, askPatiently } from '../../../../testkit/topologies/ask.mjs';
 import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
 import { deferred, waitFor } from '../../../support/wait-for.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
@@ -22,6 +22,9 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
     group = await startSentinelGroup();
   });
   afterAll(async () => group.stop());
+
+  const listenersOf = async (sentinel: (typeof group.sentinels)[number], channels: number): Promise<number> =>
+    String(await askPatiently(sentinel, 'CLIENT', 'LIST')).split(` sub=${channels} `).length - 1;
 
   const contract = storeContract(
     async () => {
@@ -95,6 +98,56 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
       master.disconnect();
     }
   });
+
+  test("logs once that the Sentinels' ACL denies a channel", async () => {
+    const rights = ['+sentinel', '+subscribe', '+ping', 'resetchannels', '&+switch-master', '&+promoted-slave'];
+    for (const each of group.sentinels) await askPatiently(each, 'ACL', 'SETUSER', 'app', 'on', '>p', ...rights);
+    const client = fixture.client({
+      connection: { ...group.connection, sentinelUsername: 'app', sentinelPassword: 'p' },
+    });
+    fixture.warnings.length = 0;
+    await client.run('order', () => undefined);
+    // The connection for commands, and the one that waits for replicas.
+    for (const each of group.sentinels) await waitFor(async () => (await listenersOf(each, 2)) >= 2);
+    await waitFor(() => fixture.warnings.length > 0);
+    expect(fixture.warnings).toEqual([expect.stringMatching(/^\[PUBSUB_REFUSED\] .* Allow &\+selected-slave in/)]);
+  });
+
+  test('loses nothing in a planned failover, and keeps its leader', async () => {
+    const [old, leader] = [await group.currentMaster(), group.sentinels[0]!];
+    const [first, second] = [fixture.client({ wait: '30s' }), fixture.client({ wait: '30s' })];
+    const terms: string[] = [];
+    for (const each of [first, second])
+      each.elect('boss', { onElected: () => void terms.push('elected'), onRevoked: (why) => void terms.push(why) });
+    const [ended, forced, joined] = await Promise.all(['a', 'b', 'c'].map(async (key) => first.acquire(key)));
+    const text = joined!.serialize();
+    await waitFor(async () => terms.length > 0 && (await listenersOf(leader, 3)) >= 5);
+    const watcher = new Redis({ host: '127.0.0.1', port: leader.port, protocol: 2, enableReadyCheck: false });
+    fixture.closeLater(() => watcher.disconnect());
+    await watcher.subscribe('+failover-state-wait-promotion');
+    await Promise.all([once(watcher, 'message'), group.failOver()]);
+
+    let runs = 0;
+    const outcomes = await Promise.all([
+      first.idempotent('pay', () => ++runs),
+      second.tryRun('free', () => 'ran'),
+      second.forceRelease('b').then(({ released }) => released.length),
+      second.join(text),
+      ended!.release(),
+    ]);
+    expect(outcomes.slice(0, 4)).toMatchObject([1, { ran: true }, 1, { held: true }]);
+    await waitFor(async () => !(await group.namedMasters()).has(old.port));
+    const master = await group.currentMaster();
+    const third = fixture.client({ wait: '20s' });
+    expect(await third.idempotent('pay', () => ++runs)).toBe(1);
+    await third.run(['a', 'b'], () => undefined);
+    await expect(forced!.extend()).rejects.toThrow(LockLostError);
+    expect((await third.inspect('c')).holders).toHaveLength(2);
+    expect(terms).toEqual(['elected']);
+    await askPatiently(old, 'REPLICAOF', '127.0.0.1', master.port);
+    await fixture.clear();
+    await group.untilSettled();
+  }, 180_000);
 
   test('reports a lock as lost if its master dies before any replica has it, with "replicas: false"', async () => {
     const failed = await group.currentMaster();

@@ -2,6 +2,7 @@ import { backoffDelay } from '../../shared/backoff.js';
 import { elapsedSince, now, type Moment } from '../../shared/clock.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { sleep } from '../../shared/time.js';
+import { isPaused } from '../../store/store-errors.js';
 import { UNREACHABLE_FRACTION } from './command-timeout.js';
 
 /** How many command timeouts the retries may take in total. Detecting a dead connection takes two. */
@@ -18,11 +19,18 @@ export interface RetrySchedule {
   nextDelayMs(error: unknown, retries: number): number | undefined | Promise<number | undefined>;
 }
 
+/** For a command that must not run twice. It is only sent again if the pause of a failover has held it back. */
+export const AT_MOST_ONCE: RetrySchedule = {
+  nextDelayMs: (error) => (isPaused(error) && !error.mayHaveRun ? 0 : undefined),
+};
+
 /** Decides whether and when to resend a failed command, for calls that don't queue for a lock. */
 export class RetryPolicy implements RetrySchedule {
   private failures = 0;
   /** When the last command was sent, in ms since the start. */
   private sentMs = 0;
+  /** The last command must be sent before this, in ms since the start. */
+  private limitMs: number;
 
   /**
    * @param retryForMs how long to retry any retryable error. Without it, a store that is reachable but rejects the
@@ -32,12 +40,16 @@ export class RetryPolicy implements RetrySchedule {
     private readonly commandTimeoutMs: number,
     private readonly started: Moment,
     private readonly retryForMs?: number,
-  ) {}
+  ) {
+    this.limitMs = retryForMs ?? MAX_TIMEOUTS * commandTimeoutMs;
+  }
 
   nextDelayMs(error: unknown): number | undefined {
     if (!isRetryable(error)) return undefined;
     const { commandTimeoutMs, retryForMs } = this;
     const elapsedMs = elapsedSince(this.started);
+    // The pause is our own doing, so it must not use up the caller's time.
+    if (isPaused(error)) this.limitMs = Math.max(this.limitMs, elapsedMs + MAX_TIMEOUTS * commandTimeoutMs);
     const isRefusal =
       !error.mayHaveRun && !error.recovering && elapsedMs - this.sentMs < UNREACHABLE_FRACTION * commandTimeoutMs;
     if (isRefusal && this.failures > 0 && retryForMs === undefined) return undefined;
@@ -45,8 +57,14 @@ export class RetryPolicy implements RetrySchedule {
     this.sentMs = elapsedMs + delayMs;
     // Always allow one retry: a blocked event loop can use up all the time before the first command is even sent.
     if (this.failures === 1 && retryForMs === undefined) return delayMs;
-    return this.sentMs < (retryForMs ?? MAX_TIMEOUTS * commandTimeoutMs) ? delayMs : undefined;
+    return this.sentMs < this.limitMs ? delayMs : undefined;
   }
+}
+
+/** Returns a past failure for another retry, now that the store replies again. It must not count as a second refusal. */
+export function asRecovering(error: LockUnavailableError): LockUnavailableError {
+  const { key, what, cause, summary, mayHaveRun, acknowledged } = error;
+  return new LockUnavailableError(key, what, { cause, summary, mayHaveRun, acknowledged, recovering: true });
 }
 
 /** Whether a lock was released because too few replicas acknowledged it. */

@@ -53,12 +53,16 @@ describe('A listener for failovers', () => {
     return trust;
   }
 
+  function listenerOf(open: (sentinel: { port?: number }) => object, trust = trustOnMaster(), onFailover = () => {}) {
+    const owner = { open: open as () => Redis, onFailover, onPromoting: jest.fn(), onDenied: jest.fn() };
+    return Object.assign(new FailoverListener('locks', trust, owner), { reports: owner });
+  }
+
   function listener(epochs: (string | undefined)[]) {
     const client = clientWith(epochs);
-    new FailoverListener(
-      'locks',
-      trustOnMaster(),
-      () => client as unknown as Redis,
+    listenerOf(
+      () => client,
+      undefined,
       () => client.announced++,
     ).listenTo([{}]);
     client.emit('ready');
@@ -115,12 +119,37 @@ describe('A listener for failovers', () => {
   });
 
   test.each([
+    ['locks a 1', [[false]]],
+    ['locks2 a 1', []],
+    ['locks c 1', []],
+  ])('after a replica of "%s" is selected, has reported %j', (master, calls) => {
+    const client = clientWith([]);
+    const failovers = listenerOf(() => client);
+    failovers.listenTo([{}]);
+    client.emit('message', '+selected-slave', `slave b:1 b 1 @ ${master}`);
+    expect(failovers.reports.onPromoting.mock.calls).toEqual(calls);
+  });
+
+  test.each([
+    ['NOPERM No permissions to access a channel', [[['+promoted-slave', '+selected-slave']]]],
+    ['Connection is closed.', []],
+  ])('after subscriptions have failed with "%s", has reported %j', async (message, calls) => {
+    const subscribe = async (channel: string) => channel === '+switch-master' || Promise.reject(new Error(message));
+    const client = Object.assign(clientWith([]), { subscribe });
+    const failovers = listenerOf(() => client);
+    failovers.listenTo([{}]);
+    client.emit('ready');
+    await jest.advanceTimersByTimeAsync(0);
+    expect(failovers.reports.onDenied.mock.calls).toEqual(calls);
+  });
+
+  test.each([
     ['+switch-master', 'locks old 1 new 2', 'onSwitched'],
     ['+promoted-slave', 'slave new:2 new 2 @ locks old 1', 'onPromoted'],
   ] as const)('reports the Sentinel and both masters of %s', (channel, text, method) => {
     const [client, trust] = [clientWith(['0']), trustOnMaster()];
     const judged = jest.spyOn(trust, method);
-    new FailoverListener('locks', trust, () => client as unknown as Redis, jest.fn()).listenTo([{ port: 3 }]);
+    listenerOf(() => client, trust).listenTo([{ port: 3 }]);
     client.emit('message', channel, text);
     jest.runAllTimers();
     expect(judged.mock.calls).toMatchObject([[{ sentinel: { port: 3 } }, 'new 2', 'old 1']]);
@@ -134,21 +163,18 @@ describe('A listener for failovers', () => {
     const call = async (_: string, question: string) => (question === 'myid' ? 'x' : fields);
     const [client, trust] = [Object.assign(clientWith([]), { call }), trustOnMaster()];
     const judged = jest.spyOn(trust, 'onListening');
-    new FailoverListener('locks', trust, () => client as unknown as Redis, jest.fn()).listenTo([{}, {}]);
+    const failovers = listenerOf(() => client, trust);
+    failovers.listenTo([{}, {}]);
     client.emit('ready');
     await jest.advanceTimersByTimeAsync(0);
     const state = { id: 'x', master: 'a 1', epoch: 2, isFinishing };
     expect(judged.mock.calls).toMatchObject([true, false].map((isFirst) => [{ isFirst }, state, false]));
+    expect(failovers.reports.onPromoting.mock.calls).toEqual(isFinishing ? [] : [[true], [true]]);
   });
 
   test.each(['ready', 'close'])("listens through the previous client until the next one's %s event", async (event) => {
     const [previous, next, onFailover] = [clientWith(['0']), clientWith(['0']), jest.fn()];
-    const failovers = new FailoverListener(
-      'locks',
-      trustOnMaster(),
-      ({ port }) => [previous, next][port!] as unknown as Redis,
-      onFailover,
-    );
+    const failovers = listenerOf(({ port }) => [previous, next][port!]!, undefined, onFailover);
     for (const port of [0, 1]) failovers.listenTo([{ port }]);
     previous.emit('message', '+switch-master', 'locks a 1 b 1');
     previous.emit('message', '+promoted-slave', 'slave c:1 c 1 @ locks a 1');

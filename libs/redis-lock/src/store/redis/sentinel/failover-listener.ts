@@ -1,10 +1,17 @@
 import type { Redis, RedisOptions } from 'ioredis';
 import { time } from '../../../shared/time.js';
+import { isDenied } from '../errors/redis-errors.js';
 import { fieldOf, type Address } from './sentinel-list.js';
 import type { Heard, SentinelTrust } from './sentinel-trust.js';
 
 const SWITCHED = '+switch-master';
 const PROMOTED = '+promoted-slave';
+/** Only an elected leader with a good replica announces this, 50 to 100 ms before it promotes that replica. */
+const SELECTED = '+selected-slave';
+const CHANNELS = [SWITCHED, PROMOTED, SELECTED];
+
+/** The steps of a failover between the selection and the promotion. */
+const PROMOTING = /^(send_slaveof_noone|wait_promotion)$/;
 
 /** How long the other Sentinels get to learn of a promotion, in ms. */
 const SPREAD_MS = 250;
@@ -29,6 +36,16 @@ export function listenerOptions({ sentinelReconnectStrategy: retryStrategy }: Re
   };
 }
 
+/** The connection for which a listener works. */
+export interface ListenerOwner {
+  open(sentinel: Address): Redis;
+  /** A replica of our master is being promoted. `isLate`: that began before we listened. */
+  onPromoting(isLate: boolean): void;
+  onFailover(): void;
+  /** A Sentinel's ACL denies us these channels. */
+  onDenied(channels: readonly string[]): void;
+}
+
 /**
  * Reports each failover of one master, maybe more than once, and also if its announcement is missed or late. After a
  * manual failover, the old master grants locks for about 10 s more.
@@ -39,8 +56,7 @@ export class FailoverListener {
   constructor(
     private readonly masterName: string,
     private readonly trust: SentinelTrust,
-    private readonly open: (sentinel: Address) => Redis,
-    private readonly onFailover: () => void,
+    private readonly owner: ListenerOwner,
   ) {}
 
   /** Opens a client for each Sentinel. The previous ones stay until the first of the list listens or fails. */
@@ -55,36 +71,51 @@ export class FailoverListener {
   }
 
   private listen(heard: Heard, onSettled: () => unknown): void {
-    const { masterName, trust } = this;
-    const client = this.open(heard.sentinel);
+    const { masterName, trust, owner } = this;
+    const client = owner.open(heard.sentinel);
     const report = (judge: () => boolean | 'later'): void => {
       const verdict = this.clients.has(client) && judge();
       if (verdict === 'later') client.disconnect(true);
-      else if (verdict) this.onFailover();
+      else if (verdict) owner.onFailover();
+    };
+    const reportPromoting = (replaced: string, isLate: boolean): void => {
+      if (this.clients.has(client) && trust.isLatest(replaced)) owner.onPromoting(isLate);
     };
     // The user's own strategy may take too long to listen again.
     let isOurDelay = false;
     const catchUp = async (): Promise<void> => {
       const pendingId = client.call('sentinel', 'myid').catch(() => undefined);
       const fields = (await client.call('sentinel', 'master', masterName)) as string[];
-      const isFinishing = fieldOf(fields, 'failover-state')?.startsWith('reconf') === true;
+      const step = fieldOf(fields, 'failover-state') ?? '';
+      const isFinishing = step.startsWith('reconf');
       const master = `${fieldOf(fields, 'ip')} ${fieldOf(fields, 'port')}`;
+      if (PROMOTING.test(step)) reportPromoting(master, true);
       const state = { id: await pendingId, master, epoch: Number(fieldOf(fields, 'config-epoch')), isFinishing };
       report(() => trust.onListening(heard, state, isOurDelay));
     };
     this.clients.add(client.once('close', onSettled));
     client.on('reconnecting', (ms: number) => (isOurDelay = ms === RECONNECT_MS.ours));
     client.on('ready', () => {
-      // The questions go first, because a subscriber can't ask. An ACL may allow only the first channel.
-      void Promise.allSettled([catchUp(), client.subscribe(SWITCHED), client.subscribe(PROMOTED)]).then(onSettled);
+      // The questions go first, because a subscriber can't ask.
+      void Promise.allSettled([catchUp(), this.subscribe(client)]).then(onSettled);
     });
     client.on('message', (channel: string, text: string) => {
       const addressAt = (index: number): string => text.split(' ').splice(index, 2).join(' ');
       if (channel === SWITCHED && text.startsWith(`${masterName} `))
         report(() => trust.onSwitched(heard, addressAt(-2), addressAt(-4)));
+      if (channel === SELECTED && text.includes(` @ ${masterName} `)) reportPromoting(addressAt(-2), false);
       // The Sentinel that leads a failover announces it only after waiting for all replicas, also for retired ones.
       if (channel === PROMOTED && text.includes(` @ ${masterName} `))
         time.setTimeout(() => report(() => trust.onPromoted(heard, addressAt(2), addressAt(-2))), SPREAD_MS).unref();
     });
+  }
+
+  /** Each channel has a command of its own, because an ACL may allow only some. */
+  private async subscribe(client: Redis): Promise<void> {
+    const areDenied = await Promise.all(
+      CHANNELS.map(async (each) => client.subscribe(each).then(() => false, isDenied)),
+    );
+    const denied = CHANNELS.filter((_, at) => areDenied[at]);
+    if (denied.length > 0) this.owner.onDenied(denied);
   }
 }

@@ -5,8 +5,15 @@ import type { Redis, SentinelAddress } from 'ioredis';
 import { time } from '../../../shared/time.js';
 import { FailoverListener, listenerOptions } from './failover-listener.js';
 import { keepAlive } from '../ioredis/keep-alive.js';
+import { PromotionPause } from './promotion-pause.js';
 import { openSentinel, type SentinelOptions } from './sentinel-client.js';
-import { noMasterError, SENTINEL_DOWN, unreachableError } from './sentinel-errors.js';
+import {
+  CHANNELS_DENIED,
+  channelsDeniedError,
+  noMasterError,
+  SENTINEL_DOWN,
+  unreachableError,
+} from './sentinel-errors.js';
 import { SentinelList, type Address } from './sentinel-list.js';
 import { SentinelQuery } from './sentinel-query.js';
 import { SentinelTrust } from './sentinel-trust.js';
@@ -24,6 +31,7 @@ const Base = (('AbstractConnector' in ioredis && ioredis.AbstractConnector) ||
 export class ManagedSentinelConnector extends Base {
   private readonly sentinels: SentinelList;
   private readonly trust: SentinelTrust;
+  private readonly pause = new PromotionPause();
   private emit: Emit = () => undefined;
   private query: SentinelQuery | undefined;
   private listener: FailoverListener | undefined;
@@ -34,18 +42,29 @@ export class ManagedSentinelConnector extends Base {
     this.trust = new SentinelTrust(this.sentinels.addresses);
   }
 
-  /** Why the Sentinel that is being queried hasn't replied yet, as far as is known. */
+  /** Why we aren't connecting to a master yet, as far as is known. */
   get pendingReason(): Error | undefined {
-    return this.query?.pendingReason;
+    return this.pause.reason ?? this.query?.pendingReason;
   }
 
-  /** Makes the connection start over after each failover, until it is closed for good. */
-  followFailovers(redis: Redis): void {
-    const open = (sentinel: Address): Redis => this.openListener(sentinel);
-    this.listener = new FailoverListener(this.options.name, this.trust, open, () => {
-      this.query?.cancel();
-      // A socket that is still connecting is writable too.
-      if (this.stream?.writable) redis.disconnect(true);
+  /**
+   * Makes the connection pause during each promotion and start over after it, until it is closed for good.
+   * @param isFirst false for a connection that opens after another, whose pause it would prolong.
+   */
+  followFailovers(redis: Redis, isFirst: boolean): void {
+    this.listener = new FailoverListener(this.options.name, this.trust, {
+      open: (sentinel) => this.openListener(sentinel),
+      onPromoting: (isLate) => {
+        // Unread replies are dropped too, so their commands are resent: the event loop may have been blocked for a while.
+        if ((isFirst || !isLate) && this.pause.start(isLate)) this.stream?.destroy();
+      },
+      onFailover: () => {
+        this.pause.onFailover();
+        this.query?.cancel();
+        // A socket that is still connecting is writable too.
+        if (this.stream?.writable) redis.disconnect(true);
+      },
+      onDenied: (channels) => this.emit(CHANNELS_DENIED, channelsDeniedError(channels)),
     });
     redis.on('end', () => this.listener?.close());
   }
@@ -76,6 +95,7 @@ export class ManagedSentinelConnector extends Base {
 
   override disconnect(): void {
     super.disconnect();
+    this.pause.end();
     this.query?.cancel();
     // Without a socket, ioredis 5 may emit no 'end'.
     if (this.stream?.destroyed) this.listener?.close();
@@ -92,6 +112,7 @@ export class ManagedSentinelConnector extends Base {
         if (this.trust.isOutdated(master?.named)) return this.findMaster();
         if (answer instanceof Error) failures.set(sentinel, (last = answer));
         if (!master) continue;
+        if (this.pause.ended) return this.pause.ended.then(async () => this.findMaster());
         this.trust.onMasterNamed(sentinel, master.named);
         for (const failure of failures.values()) this.emit(SENTINEL_DOWN, failure);
         return master.address;

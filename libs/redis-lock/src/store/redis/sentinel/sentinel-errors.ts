@@ -4,6 +4,9 @@ import type { Notices } from '../../../shared/warnings.js';
 /** The event that a connection emits when one Sentinel fails although another one works. */
 export const SENTINEL_DOWN = 'sentinelAway';
 
+/** The event that a connection emits when a Sentinel doesn't let it listen. */
+export const CHANNELS_DENIED = 'sentinelChannelsDenied';
+
 /** Why a Sentinel didn't return the master's address. */
 export class SentinelError extends Error {
   readonly at: string;
@@ -34,6 +37,13 @@ export function silentError(client: Redis): SentinelError {
 function withTlsHint(client: Redis, what: string): SentinelError {
   const remedy = client.options.tls ? 'remove "sentinelTLS"' : 'set "sentinelTLS"';
   return new SentinelError(client, `${what}, a TLS mismatch is likely: ${remedy}`);
+}
+
+export function channelsDeniedError(channels: readonly string[]): Error {
+  return new Error(
+    'A Sentinel refuses a channel that announces failovers, so a planned one can lose locks and results. Allow ' +
+      `${channels.map((each) => `&${each}`).join(' ')} in the ACL of every Sentinel.`,
+  );
 }
 
 /** Has the words of ioredis, because `Reachability` also reads them from other connectors. */

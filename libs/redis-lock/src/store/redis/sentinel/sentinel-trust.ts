@@ -59,6 +59,11 @@ export class SentinelTrust {
     return [...this.announced].some((each) => !master || each !== master);
   }
 
+  /** Whether this is the master that we use, or are about to. */
+  isLatest(master: string): boolean {
+    return master === this.latest;
+  }
+
   onMasterNamed(by: Address, master: string): void {
     this.latest = master;
     this.putFirst(this.order.indexOf(by), false);
