@@ -1,10 +1,10 @@
-import v8 from 'node:v8';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { CqrsModule, EventBus, EventsHandler } from '@nestjs/cqrs';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import { holdLocks, Locked, type LockClient, type LockClientOptions } from 'nestjs-redis-lock';
 import { attachLocks } from 'nestjs-redis-lock/testing';
 import { currentEvent, runAsEvent } from '../../../libs/redis-lock/src/engine/holding/scope-context.js';
+import { BacklogLimit } from '../../../libs/redis-lock/src/engine/nesting/backlog-limit.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { NestFixture } from '../support/nest-fixture.js';
@@ -95,27 +95,19 @@ describe('A locked call in the work of an event', () => {
       ['a handler', async (locks) => attachLocks(new Listener(), locks).onPaid()],
       ["a listener's call", async (locks) => runAsEvent(async () => locks.run('account', work))],
     ])('%s', (_, call) => {
-      async function burst(locks: LockClient): Promise<{ ends: string[]; logged: number }> {
-        jest.spyOn(v8, 'getHeapStatistics').mockReturnValue({ heap_size_limit: 3 * 65_536 } as never);
-        let logged = 0;
-        locks.events.on('warning', ({ code }) => (logged += Number(code === 'EVENT_BACKLOG')));
-        const ends = await Promise.all([1, 2, 3, 4, 5].map(async () => endOf(call(locks))));
-        return { ends: ends.map((end) => end.replace(/^ran.*/, 'ran')), logged };
-      }
-
-      test('gets the default wait in an outage once three are waiting, which is logged', async () => {
+      test('waits only briefly once the backlog of an outage is full, which is logged', async () => {
         const locks = client();
+        let [calls, logged] = [0, 0];
+        jest.spyOn(BacklogLimit.prototype, 'isReached', 'get').mockImplementation(() => ++calls > 3);
+        locks.events.on('warning', ({ code }) => (logged += Number(code === 'EVENT_BACKLOG')));
         await locks.run('connected', work);
         const restart = fixture.stopServers();
         void fixture.sleep(40_000).then(restart);
         await fixture.sleep(10_000);
-        const lost = 'LOCK_UNAVAILABLE at 15 s';
-        expect(await burst(locks)).toEqual({ ends: ['ran', 'ran', 'ran', lost, lost], logged: 1 });
-      });
-
-      test('loses nothing in a burst on a healthy Redis', async () => {
-        await busyFor(30_000);
-        expect(await burst(client())).toEqual({ ends: Array(5).fill('ran'), logged: 0 });
+        const ends = await Promise.all([1, 2, 3, 4, 5].map(async () => endOf(call(locks))));
+        const lost = 'LOCK_UNAVAILABLE at 10 s';
+        expect(ends.map((end) => end.replace(/^ran.*/, 'ran'))).toEqual(['ran', 'ran', 'ran', lost, lost]);
+        expect(logged).toBe(1);
       });
     });
   });

@@ -1,22 +1,23 @@
 // Nobody repeats an event, so its work waits longer for a lock than other calls do. A locked handler has no limit at all.
-import v8 from 'node:v8';
 import { elapsedSince, type Moment } from '../../shared/clock.js';
 import { time } from '../../shared/time.js';
 import type { Warnings } from '../../shared/warnings.js';
+import type { LockStore } from '../../store/lock-store.js';
 import type { FailureLog } from '../failure-log.js';
 import type { Retainer } from '../holding/retainer.js';
 import { currentEvent, eventStep, retainerContext, runningScopes } from '../holding/scope-context.js';
 import type { LockSettings } from '../model/settings.js';
 import { ThrottledLog } from '../observing/throttled-log.js';
+import { BacklogLimit } from './backlog-limit.js';
 
 /** How long the work of an event waits for a lock where it needs a limit, in ms. */
 const EVENT_WAIT_MS = 60_000;
 
-/** The bytes of the heap's limit for each call that may wait in an outage. Such a call takes about an eighth of them. */
-const HEAP_PER_CALL = 65_536;
+/** How long it waits once the backlog is full, in ms. The default wait would keep seconds' worth of payloads. */
+const SHED_WAIT_MS = 250;
 
 interface Deps {
-  readonly defaultWaitMs: number;
+  readonly store: LockStore;
   readonly requests: { readonly size: number };
   readonly failures: FailureLog;
   readonly retainer: Retainer;
@@ -26,35 +27,42 @@ interface Deps {
 /** Decides how long the work of an event waits, if it has no `wait` of its own. */
 export class EventWaits {
   private readonly log: ThrottledLog;
-  private maxBacklog: number | undefined;
+  /** Node keeps it until it is closed, so it is only created by an event, and for a store that can fail. */
+  private limit: BacklogLimit | undefined;
+  private needsLimit: boolean;
 
   constructor(private readonly deps: Deps) {
     this.log = new ThrottledLog(deps.warnings, 'EVENT_BACKLOG');
+    this.needsLimit = !deps.store.neverFails;
   }
 
   /** Returns the settings of a call with the wait that applies to it now. */
   apply(settings: LockSettings): LockSettings {
-    const { defaultWaitMs } = this.deps;
     if (settings.isEventHandler)
-      return this.isBacklogged() ? { ...settings, waitMs: defaultWaitMs, isEventHandler: false } : settings;
+      return this.isBacklogged() ? { ...settings, waitMs: SHED_WAIT_MS, isEventHandler: false } : settings;
     const event = currentEvent();
     // These callers leave the work to the holder.
     if (!event || settings.optional || settings.waitMs === 0) return settings;
     // It counts from the event, because a timer or a server that a listener starts inherits that event for good.
     const waitMs = Math.floor(EVENT_WAIT_MS - elapsedSince(event.at));
-    const waitsLonger = waitMs > settings.waitMs && this.deps.retainer.canWaitLong() && !this.isBacklogged();
-    return waitsLonger ? { ...settings, waitMs } : settings;
+    if (waitMs <= settings.waitMs || !this.deps.retainer.canWaitLong()) return settings;
+    return { ...settings, waitMs: this.isBacklogged() ? Math.min(SHED_WAIT_MS, settings.waitMs) : waitMs };
+  }
+
+  close(): void {
+    this.needsLimit = false;
+    this.limit?.close();
   }
 
   /** Whether so many calls wait for a failing store that more could use up the memory. That is logged. */
   private isBacklogged(): boolean {
     const { requests, failures } = this.deps;
-    this.maxBacklog ??= v8.getHeapStatistics().heap_size_limit / HEAP_PER_CALL;
-    if (requests.size < this.maxBacklog || !failures.isFaultKnown()) return false;
+    if (this.needsLimit) this.limit ??= new BacklogLimit(requests, () => failures.isFaultKnown());
+    if (!this.limit?.isReached) return false;
     this.log.log(
       '',
       (more) =>
-        `${requests.size} calls are waiting for Redis, so further events wait only as long as other calls, and can be ` +
+        `${requests.size} calls are waiting for Redis, so further events wait only briefly, and can be ` +
         `lost. Use an outbox or a job queue for work that must happen.${more}`,
     );
     return true;

@@ -29,6 +29,7 @@ const FOREVER_MS = Number.MAX_SAFE_INTEGER;
 export class PassThroughLockStore
   implements LockStore, Required<ShareStore & JoinStore & FenceStore & AdminStore & HealthStore>
 {
+  readonly neverFails = true;
   readonly admin: LockAdmin = {
     describe: async (key) => ({
       key,

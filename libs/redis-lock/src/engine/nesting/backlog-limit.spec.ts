@@ -1,0 +1,80 @@
+import { PerformanceObserver } from 'node:perf_hooks';
+import { setImmediate } from 'node:timers/promises';
+import v8 from 'node:v8';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import { gc } from '../../../../../test/support/collect-garbage.js';
+import { createLockClient } from '../../create-lock-client.js';
+import { MemoryLockStore } from '../../store/memory/memory.store.js';
+import { runAsEvent } from '../holding/scope-context.js';
+import { BacklogLimit } from './backlog-limit.js';
+
+const MB = 2 ** 20;
+
+afterEach(() => void jest.restoreAllMocks());
+
+describe('The limit of a backlog, with 1,000 MB for the old generation', () => {
+  const state = { size: 0, isFailing: false, heapMb: 0, buffersMb: 0 };
+  let limit: BacklogLimit;
+  let measured = 0;
+
+  function start(heapMb: number, buffersMb = 0): void {
+    Object.assign(state, { size: 0, isFailing: false, heapMb, buffersMb });
+    jest.spyOn(v8, 'getHeapStatistics').mockImplementation(() => {
+      measured++;
+      const usage = { used_heap_size: state.heapMb * MB, external_memory: state.buffersMb * MB };
+      return { ...usage, heap_size_limit: 1_192 * MB } as v8.HeapInfo;
+    });
+    limit = new BacklogLimit(state, () => state.isFailing);
+  }
+  afterEach(() => limit.close());
+
+  async function isReachedAfterCollection(changes: Partial<typeof state>): Promise<boolean> {
+    Object.assign(state, changes);
+    gc();
+    for (const before = measured; measured === before;) await setImmediate();
+    return limit.isReached;
+  }
+
+  test.each([
+    ['an empty heap', 0, 0, 'heapMb', 500],
+    ['a large cache', 600, 0, 'heapMb', 200],
+    ['a heap that is nearly full', 900, 0, 'heapMb', 149],
+    ['many Buffers', 0, 4_000, 'heapMb', 500],
+    ['payloads in Buffers', 0, 0, 'buffersMb', 500],
+  ] as const)('with %s (%d MB, and %d MB outside), lets %s grow by %d', async (_, heapMb, buffersMb, part, mb) => {
+    start(heapMb, buffersMb);
+    const before = state[part];
+    expect(await isReachedAfterCollection({ size: 1e6, isFailing: true, [part]: before + mb })).toBe(false);
+    expect(await isReachedAfterCollection({ [part]: before + mb + 1 })).toBe(true);
+  });
+
+  test('is never reached while the store works, and counts what grew then as the application', async () => {
+    start(0);
+    expect(await isReachedAfterCollection({ size: 1e6, heapMb: 600 })).toBe(false);
+    expect(await isReachedAfterCollection({ isFailing: true, heapMb: 800 })).toBe(false);
+  });
+
+  test('ends with the outage, and starts anew with the next backlog', async () => {
+    start(0);
+    expect(await isReachedAfterCollection({ size: 1_000, isFailing: true, heapMb: 600 })).toBe(true);
+    const isReachedWith = (changes: Partial<typeof state>): boolean => Object.assign(state, changes) && limit.isReached;
+    const next = [{ size: 833 }, { size: 834 }, { isFailing: false }, { size: 0 }, { size: 5_000, isFailing: true }];
+    expect(next.map(isReachedWith)).toEqual([false, true, false, false, false]);
+  });
+});
+
+test('A client observes collections from its first event until it closes, and never with the memory store', async () => {
+  const [observe, disconnect] = (['observe', 'disconnect'] as const).map((name) =>
+    jest.spyOn(PerformanceObserver.prototype, name),
+  );
+  const counts = [];
+  for (const store of ['memory', Object.assign(new MemoryLockStore(), { neverFails: undefined })] as const) {
+    const locks = createLockClient({ store });
+    await locks.run('order', () => undefined);
+    counts.push(observe?.mock.calls.length);
+    await runAsEvent(async () => locks.run('order', () => undefined));
+    await locks.close();
+    counts.push(observe?.mock.calls.length, disconnect?.mock.calls.length);
+  }
+  expect(counts).toEqual([0, 0, 0, 0, 1, 1]);
+});
