@@ -53,7 +53,7 @@ describe('The published scripts', () => {
     const highest = (of: string): number =>
       Math.max(0, ...[...text.matchAll(new RegExp(`\\b${of}\\[(\\d+)\\]`, 'g'))].map(([, number]) => Number(number)));
     // A batch gives each call its own KEYS and ARGV. Other scripts on several locks compute their indexes.
-    const called = ['acquire', 'release', 'renew', 'claim', 'finish'].map(
+    const called = ['acquire', 'release', 'renew', 'claim', 'finish', 'share-acquire', 'share-release'].map(
       (each) => scripts[name.replace(/batch$/, each)] ?? script,
     );
     expect(highest('KEYS')).toBeLessThanOrEqual(Math.max(...called.map(({ keys }) => keys.length)));

@@ -169,7 +169,7 @@ function callsIn(batch: typeof batchScript, sent: Command): Command[] {
   const [name = '', sha, count, ...args] = sent.command;
   if (sha !== batch.sha) return [sent];
   const keys = args.splice(0, Number(count));
-  const [fence = '', ...answers] = keys.splice(keys.findLastIndex((key) => !key.endsWith(':answer')));
+  const [fence = '', ...answers] = keys.splice(keys.findLastIndex((key) => !/:(answer|members)$/.test(key)));
   const calls: Command[] = [];
   while (args.length > 0) {
     const [called, callCount, argCount] = args.splice(0, 3);

@@ -89,6 +89,7 @@ export function sub(text, from, to = -1) {
 
 /** @param {string} how @param {number} value */
 export function format(how, value) {
+  if (how === '%d') return String(Math.trunc(value));
   if (how !== '%.0f') throw new TypeError(`No script has used the format ${how} so far.`);
   return Number.isInteger(value) ? String(value) : value.toFixed(0);
 }

@@ -1,11 +1,15 @@
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import type { LockSettings } from '../../engine/model/settings.js';
-import { LockLostError } from '../../shared/lock.errors.js';
+import { LockAbortedError, LockLostError } from '../../shared/lock.errors.js';
+import { Cancellation } from '../../shared/on-abort.js';
 import type { CoalesceMode } from '../options/coalesce-options.js';
 
 /** The runs in progress, by the scope of their lock. */
 const runsByScope = new WeakMap<LockScope, SharedRun>();
+
+/** Ends every withdrawn request. Nobody sees it, and an error for each would cost more than the rest of a call. */
+let withdrawal: LockAbortedError | undefined;
 
 /** One run of some work under a lock, and the calls that share its outcome. It's pending until it has the lock. */
 export class SharedRun {
@@ -107,7 +111,8 @@ export class RunCaller {
   onRunEnded: (() => void) | undefined;
   private resolve!: (lock: ScopeHandle | undefined) => void;
   private reject!: (error: unknown) => void;
-  private readonly request = new AbortController();
+  /** Aborts once this caller no longer needs its own lock request. */
+  readonly withdrawn = new Cancellation();
 
   /** @param outerScopes the locks that the call was made inside of. */
   constructor(
@@ -120,18 +125,18 @@ export class RunCaller {
     });
   }
 
-  /** Aborts once this caller no longer needs its own lock request. */
-  get withdrawn(): AbortSignal {
-    return this.request.signal;
-  }
-
   start(lock: ScopeHandle | undefined): void {
-    this.request.abort('its run has started');
+    this.withdraw();
     this.resolve(lock);
   }
 
   refuse(error: unknown): void {
-    this.request.abort('its caller has left');
+    this.withdraw();
     this.reject(error);
+  }
+
+  private withdraw(): void {
+    this.withdrawn.error = withdrawal ??= new LockAbortedError('', 'its run has started, or its caller has left');
+    this.withdrawn.abort();
   }
 }

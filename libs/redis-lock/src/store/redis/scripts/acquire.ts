@@ -52,10 +52,7 @@ if not field then
 end
 return heldReply(member, place, rejoined, field, left)
 `,
-  (reply, [, leaseMs]) => {
-    if (typeof reply === 'string') return { status: 'acquired', token: Number(reply), remainingMs: leaseMs };
-    return reply[0] === 'held' ? parseHeld(reply) : parseAcquire(reply);
-  },
+  (reply, [, leaseMs]) => (typeof reply !== 'string' && reply[0] === 'held' ? parseHeld(reply) : parseAcquire(reply, leaseMs)),
 );
 
 export type AcquireArgs = NonNullable<typeof acquireScript.args>;

@@ -9,52 +9,64 @@ export interface BatchScript<Args extends readonly unknown[]> extends Script<Arg
   readonly scripts: readonly AnyScript[];
 }
 
-/** The KEYS that a call sees in a batch. */
-const CALL_KEYS = ['lock', 'queue', 'fence', 'answer'];
+/** The KEYS that every call sees in a batch. */
+const CALL_KEYS = ['lock', 'queue', 'fence'];
+
+/** The name of the key that a script needs besides those, if any. It's always its last. */
+export function extraKeyOf({ keys }: Pick<AnyScript, 'keys'>): string | undefined {
+  const last = keys.at(-1);
+  return last === 'answer' || last === 'members' ? last : undefined;
+}
 
 /**
  * Builds a batch from the source of its scripts, so that a call does the same in a batch as alone. Each sees its own
  * KEYS and ARGV, and fails without the others. Calls come in groups that differ only in their lock and first argument.
- * @param scripts their KEYS must begin with `lock`, and may go on with `queue`, `fence` and `answer`, in that order.
- * @param shared fragments that run once for the whole batch, and are left out of the scripts. They may set
- * `shortcuts[name]` to a function `(first, last, offset)` that handles a group's calls more cheaply, from the first on,
- * and leaves the rest to the script. The first argument of call i is `args[offset + i]`, and the others are in ARGV. Its
- * `answer` is `keys[answerOffset + i]`.
+ * @param scripts their KEYS must begin with `lock`, and may go on with `queue`, `fence` and an extra key, in that order.
+ * @param shared fragments that run once for the whole batch, and are left out of the scripts.
+ * @param shortcuts by a script's name, Lua that handles a group's calls, `first` to `last`, more cheaply. It may return
+ * at any call, and leave the rest to the script. The first argument of call i is `args[offset + i]`, and the others are
+ * in ARGV. Its extra key is `keys[extraOffset + i]`.
  */
 export function defineBatch(
   scripts: readonly AnyScript[],
   shared: Lua,
+  shortcuts: Readonly<Record<string, Lua>> = {},
 ): BatchScript<readonly [script: string, callCount: number, argCount: number, ...args: unknown[]]> {
-  const functions = scripts.map(
-    ({ name, keys, source }) => `local function script()
-${compose(CALL_KEYS, source, shared)}
+  // Redis creates a function each time it passes its definition, so only the group's own is on its way.
+  const define = (name: string, body: Lua, then: string, extraKey = ''): string => `if name == '${name}' then
+local function run()
+${compose([...CALL_KEYS, extraKey], body, shared)}
 end
-scripts['${name}'], hasAnswer['${name}'] = script, ${keys.includes('answer')}`,
-  );
-  const passAnswer = scripts.some(({ keys }) => keys.includes('answer'))
-    ? '\n    KEYS[4] = keys[answerOffset + i]'
-    : '';
+${then}
+end`;
+  const tryShortcut = Object.entries(shortcuts).map(([name, body]) => define(name, body, 'pcall(run)'));
+  const findScript = scripts.map((each) => define(each.name, each.source, 'script = run', extraKeyOf(each)));
+  const withExtraKey = scripts.filter((each) => extraKeyOf(each)).map(({ name }) => `name == '${name}'`);
+  const passExtraKey = withExtraKey.length > 0 ? '\n    KEYS[4] = keys[extraOffset + i]' : '';
   const source = lua`
 local keys, args = KEYS, ARGV
 local calls, at = 0, 1
 while args[at] do calls, at = calls + args[at + 1], at + 2 + args[at + 1] + args[at + 2] end
-local KEYS, ARGV, answerOffset = {'', '', keys[2 * calls + 1]}, {}, 2 * calls + 1
-local scripts, shortcuts, answers, hasAnswer = {}, {}, {}, {}
+local KEYS, ARGV, extraOffset = {'', '', keys[2 * calls + 1]}, {}, 2 * calls + 1
+local answers = {}
 ${shared}
-${functions.join('\n')}
 local first, at = 1, 1
 while first <= calls do
   local name, last, firstArgs = args[at], first + args[at + 1] - 1, at + 2 + args[at + 2]
   local offset = firstArgs - first
   ARGV = {unpack(args, at + 2, firstArgs - 1)}
-  if shortcuts[name] then pcall(shortcuts[name], first, last, offset) end
+${tryShortcut.join('\n')}
+  local script
+  if #answers < last then
+${findScript.join('\n')}
+  end
   for i = #answers + 1, last do
-    KEYS[lock], KEYS[queue], ARGV[1] = keys[2 * i - 1], keys[2 * i], args[offset + i]${passAnswer}
-    local ok, answer = pcall(scripts[name])
+    KEYS[lock], KEYS[queue], ARGV[1] = keys[2 * i - 1], keys[2 * i], args[offset + i]${passExtraKey}
+    local ok, answer = pcall(script)
     if not ok then answer = {'error', type(answer) == 'table' and answer.err or answer} end
     answers[i] = answer
   end
-  if not hasAnswer[name] then answerOffset = answerOffset - (last - first + 1) end
+  if not (${withExtraKey.join(' or ') || 'false'}) then extraOffset = extraOffset - (last - first + 1) end
   first, at = last + 1, offset + last + 1
 end
 return answers

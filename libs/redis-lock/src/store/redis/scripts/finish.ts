@@ -1,4 +1,5 @@
 import type { FinishReply } from '../../lock-store.js';
+import { IS_ALONE } from './fragments/holds.js';
 import { defineScript, lua } from './script.js';
 import { STORE_RESULT } from './store-result.js';
 
@@ -17,7 +18,13 @@ export const finishScript = defineScript<
 >(
   'finish',
   ['lock', 'queue', 'answer'],
-  lua`${STORE_RESULT}
+  lua`${IS_ALONE}
+-- The common case. If the server refuses the result, as when it's out of memory, the general path tries again.
+if isAlone(ARGV[1]) and not redis.pcall('SET', KEYS[answer], ARGV[2], 'PX', ARGV[3]).err then
+  redis.call('DEL', KEYS[lock])
+  return 2
+end
+${STORE_RESULT}
 if holds or redis.call('EXISTS', KEYS[queue]) == 1 then return 1 end
 redis.call('DEL', KEYS[lock])
 return 2

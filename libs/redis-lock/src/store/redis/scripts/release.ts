@@ -2,7 +2,7 @@ import type { ReleaseReply } from '../../lock-store.js';
 import { BEFORE_TOKEN, HOLDS_FIELD, COOLDOWN_FIELD, COOLDOWN_HOLDER, UNSEEN, UNTIL_FIELD } from '../../layout.js';
 import { CLOCK } from './fragments/clock.js';
 import { HELD_REPLY, GRANT } from './fragments/grants.js';
-import { CURRENT, LEAVE, OWN } from './fragments/holds.js';
+import { CURRENT, IS_ALONE, LEAVE, OWN } from './fragments/holds.js';
 import { SPLIT } from './fragments/names.js';
 import { ENQUEUE, IS_QUEUE } from './fragments/queue.js';
 import { parseAcquired, parseHeld, type RawAcquired, type RawHeld } from './replies.js';
@@ -38,16 +38,13 @@ export const releaseScript = defineScript<
 >(
   'release',
   ['lock', 'queue', 'fence'],
-  lua`
+  lua`${IS_ALONE}
 local member, successor = ARGV[1], ARGV[4]
 local hold = member .. '${BEFORE_TOKEN}' .. ARGV[2]
-if ARGV[3] == '0' and not successor and redis.call('EXISTS', KEYS[queue]) == 0 then
-  local fields = redis.call('HKEYS', KEYS[lock])
-  -- The common case: the lock has no waiters and no other owners.
-  if fields[1] == hold and not fields[2] then
-    redis.call('DEL', KEYS[lock])
-    return 'released'
-  end
+-- The common case: the lock has no waiters and no other owners.
+if ARGV[3] == '0' and not successor and isAlone(hold) then
+  redis.call('DEL', KEYS[lock])
+  return 'released'
 end
 ${IS_QUEUE}
 local queueLasts = redis.call('PTTL', KEYS[queue])

@@ -54,7 +54,9 @@ export interface LateReply {
   readonly serverTimeUs: number;
 }
 
-export function parseAcquire(raw: RawAcquired | RawLate): AcquiredReply | LateReply {
+/** A bare token means that the member has the lease that it asked for. */
+export function parseAcquire(raw: string | RawAcquired | RawLate, leaseMs: number): AcquiredReply | LateReply {
+  if (typeof raw === 'string') return { status: 'acquired', token: Number(raw), remainingMs: leaseMs };
   return raw[0] === 'late' ? { status: 'late', serverTimeUs: Number(raw[1]) } : parseAcquired(raw);
 }
 

@@ -19,8 +19,17 @@ local function setExpiry(ms)
 end
 `;
 
+/** `isAlone(hold)`: whether that hold is confirmed, and its lock has no waiters and no other owners. */
+export const IS_ALONE = lua`
+local function isAlone(hold)
+  if redis.call('EXISTS', KEYS[queue]) == 1 then return false end
+  local fields = redis.call('HKEYS', KEYS[lock])
+  return fields[1] == hold and not fields[2]
+end
+`;
+
 /** Longer than a script runs, in ms. */
-const SCRIPT_MS = 1_000;
+export const SCRIPT_MS = 1_000;
 
 /**
  * `keepAlive(left)`: keeps the lock from expiring until the script has set its expiry, which it then must. Returns false

@@ -6,21 +6,25 @@ import { LISTENERS } from './grants.js';
 import { KEEP_ALIVE } from './holds.js';
 import { FOREIGN, HOLD_PATTERN } from './names.js';
 import { DROP_CLIENTS, ENQUEUE, QUEUE_MS } from './queue.js';
-import { COUNT } from './tokens.js';
+import { COUNT, HIGHEST_ISSUED } from './tokens.js';
+
+/** `nameOf(owner, permits)`: a holder's name in the sorted set. */
+export const NAME_OF = lua`
+local function nameOf(owner, permits) return tonumber(permits) == 1 and owner or owner .. '${BEFORE_PERMITS}' .. permits end
+`;
 
 /**
  * Functions for the names of holders in the sorted set: `<member>/<token>`, plus `*<permits>` for more than one permit.
  * `ownerOf(name)` fails for any other name, because then the set isn't a lock. `find(owner, permits)` returns a
  * holder's name and expiry, even if its share has been reduced to one permit since.
  */
-export const SHARE_NAMES = lua`
+export const SHARE_NAMES = lua`${NAME_OF}
 local function permitsOf(name) return tonumber(string.match(name, '%${BEFORE_PERMITS}(%d+)$') or 1) end
 local function ownerOf(name)
   local member, token = string.match(name, '${HOLD_PATTERN}%f[%D]%${BEFORE_PERMITS}?%d*$')
   if not member then error('${FOREIGN} KEYS[lock]') end
   return member, token
 end
-local function nameOf(owner, permits) return tonumber(permits) == 1 and owner or owner .. '${BEFORE_PERMITS}' .. permits end
 local function find(owner, permits)
   local name = nameOf(owner, permits)
   local expiry = redis.call('ZSCORE', KEYS[lock], name)
@@ -44,7 +48,7 @@ end
  *
  * The members hash maps each holder to its name in the sorted set, and each waiter to its permits and limit.
  */
-export const SHARES = lua`${CLOCK}${COUNT}${SHARE_NAMES}${DROP_CLIENTS}${ENQUEUE}${LISTENERS}${KEEP_ALIVE}
+export const SHARES = lua`${CLOCK}${COUNT}${HIGHEST_ISSUED}${SHARE_NAMES}${DROP_CLIENTS}${ENQUEUE}${LISTENERS}${KEEP_ALIVE}
 local nowMs = math.floor(now / 1000)
 local used
 local function remove(name)
@@ -149,9 +153,7 @@ end
 local function heldReply(member, place, rejoined)
   local first = redis.call('ZRANGE', KEYS[lock], 0, 0, 'WITHSCORES')
   local left = first[1] and math.max(1, math.ceil(first[2] - now / 1000)) or ${POLL_CAP_MS}
-  local highest = redis.call('GET', KEYS[fence]) or '0'
-  if not tonumber(highest) then error('${FOREIGN} KEYS[fence]') end
-  local held = {'held', first[1] or '', left, redis.call('ZCARD', KEYS[queue]), highest}
+  local held = {'held', first[1] or '', left, redis.call('ZCARD', KEYS[queue]), highestIssued()}
   if not place then return held end
   held[6], held[7], held[8] = place, rejoined, listeners(inboxOf(member))
   return held

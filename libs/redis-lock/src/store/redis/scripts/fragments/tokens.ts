@@ -36,3 +36,12 @@ local function count(reserved, member)
   return text(number)
 end
 `;
+
+/** `highestIssued()`: the highest number so far. Every later one that `count` returns for this lock is above it. */
+export const HIGHEST_ISSUED = lua`
+local function highestIssued()
+  local highest = redis.call('GET', KEYS[fence]) or '0'
+  if not tonumber(highest) then error('${FOREIGN} KEYS[fence]') end
+  return highest
+end
+`;
