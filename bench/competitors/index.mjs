@@ -11,11 +11,12 @@
  *
  * @typedef {object} Competitor
  * @property {string} name as it is shown
- * @property {'own' | 'floor' | 'peer' | 'single' | 'distant' | 'nodes' | 'semaphore' | 'read/write' | 'replicated' | 'metrics' | 'idempotency'} group those after
+ * @property {'own' | 'floor' | 'peer' | 'single' | 'distant' | 'nodes' | 'semaphore' | 'readers' | 'read/write' | 'coalesce' | 'replicated' | 'metrics' | 'idempotency'} group those after
  *   `peer` do one kind of work only
  * @property {boolean} [waits] false: it has no way to wait for a key that is held
  * @property {(url: string, options: OpenOptions) => Promise<LockUser>} open
  */
+import { ownCoalesce, redisSemaphoreCoalesce } from './coalesce.mjs';
 import { floor } from './floor.mjs';
 import { nodeIdempotency } from './node-idempotency.mjs';
 import { majority, ownNodes, redisSemaphoreNodes } from './nodes.mjs';
@@ -24,7 +25,7 @@ import { ownReadWrite, ownWithoutReaders } from './read-write.mjs';
 import { redisKitLock } from './redis-kit-lock.mjs';
 import { redisSemaphore } from './redis-semaphore.mjs';
 import { redlockUniversal } from './redlock-universal.mjs';
-import { ownSemaphore, redisSemaphoreSemaphore } from './semaphores.mjs';
+import { ownReaders, ownSemaphore, redisSemaphoreReaders, redisSemaphoreSemaphore } from './semaphores.mjs';
 import { sesamecareRedlock } from './sesamecare-redlock.mjs';
 import { ownBackground, ownRun } from './single.mjs';
 import { simpleRedisMutex } from './simple-redis-mutex.mjs';
@@ -49,12 +50,16 @@ export const competitors = [
   redisSemaphoreNodes,
   ownSemaphore,
   redisSemaphoreSemaphore,
+  ownReaders,
+  redisSemaphoreReaders,
+  ownCoalesce,
+  redisSemaphoreCoalesce,
   ownReadWrite,
   ownWithoutReaders,
   ownReplicated,
   ownMetrics,
   nodeIdempotency,
-  ...[ownNodes, ownSemaphore, ownReplicated, ownMetrics].map(baselineOf),
+  ...[ownNodes, ownSemaphore, ownReaders, ownCoalesce, ownReplicated, ownMetrics].map(baselineOf),
 ];
 
 /** The lease of every lock of the benchmark. */

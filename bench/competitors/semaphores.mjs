@@ -1,33 +1,37 @@
 import { Redis } from 'ioredis';
 import { Semaphore } from 'redis-semaphore';
 import { importLibrary } from './own.mjs';
+import { readers } from './read-write.mjs';
 import { ttlMs } from './ttl.mjs';
 
 /** How many may be inside. */
 export const permits = 5;
 
-/** @type {import('./index.mjs').Competitor} */
-export const ownSemaphore = {
-  name: 'nestjs-redis-lock, semaphore',
-  group: 'semaphore',
-  async open(url, { lib }) {
+/**
+ * @param {object} options of each lock
+ * @returns {import('./index.mjs').Competitor['open']}
+ */
+const openOwn =
+  (options) =>
+  async (url, { lib }) => {
     const { createLockClient } = await importLibrary(lib);
     const client = createLockClient({ connection: url, ttl: ttlMs, wait: Infinity });
     return {
       async acquire(key) {
-        const handle = await client.acquire(key, { permits });
+        const handle = await client.acquire(key, options);
         return () => handle.release();
       },
       close: () => client.close(),
     };
-  },
-};
+  };
 
-/** @type {import('./index.mjs').Competitor} */
-export const redisSemaphoreSemaphore = {
-  name: 'redis-semaphore, Semaphore',
-  group: 'semaphore',
-  async open(url, { retryMs }) {
+/**
+ * @param {number} limit
+ * @returns {import('./index.mjs').Competitor['open']}
+ */
+const openRedisSemaphore =
+  (limit) =>
+  async (url, { retryMs }) => {
     const redis = new Redis(url);
     const options = {
       lockTimeout: ttlMs,
@@ -38,11 +42,30 @@ export const redisSemaphoreSemaphore = {
     };
     return {
       async acquire(key) {
-        const semaphore = new Semaphore(redis, key, permits, options);
+        const semaphore = new Semaphore(redis, key, limit, options);
         await semaphore.acquire();
         return () => semaphore.release();
       },
       close: () => redis.disconnect(),
     };
-  },
+  };
+
+/** @type {import('./index.mjs').Competitor} */
+export const ownSemaphore = { name: 'nestjs-redis-lock, semaphore', group: 'semaphore', open: openOwn({ permits }) };
+
+/** @type {import('./index.mjs').Competitor} */
+export const redisSemaphoreSemaphore = {
+  name: 'redis-semaphore, Semaphore',
+  group: 'semaphore',
+  open: openRedisSemaphore(permits),
+};
+
+/** @type {import('./index.mjs').Competitor} */
+export const ownReaders = { name: 'nestjs-redis-lock, readers', group: 'readers', open: openOwn({ mode: 'read' }) };
+
+/** No peer has a read lock, but a writer could take all permits of a large semaphore. @type {import('./index.mjs').Competitor} */
+export const redisSemaphoreReaders = {
+  name: 'redis-semaphore, a large Semaphore',
+  group: 'readers',
+  open: openRedisSemaphore(readers),
 };

@@ -34,7 +34,9 @@ export function figuresOf(results) {
     commands('single', 2.05),
     ...CONTENDED.map((work) => commands(work, 0.15)),
     ...['fair-10', 'fair-100', 'fair-1000'].map((work) => commands(work, 3.05, ownFair.name)),
-    ...['own-keys-semaphore', 'semaphore'].map((work) => commands(work, 2.1, `${own.name}, semaphore`)),
+    ...['own-keys-semaphore', 'semaphores-in-use', 'semaphore-in-use', 'semaphore'].map((work) =>
+      commands(work, 2.1, `${own.name}, semaphore`),
+    ),
     ...['single', 'own-keys'].map((work) =>
       figure(`${work}: no PUBLISH`, get(work, 'publishes'), (seen) => seen === 0),
     ),

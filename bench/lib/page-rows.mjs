@@ -2,6 +2,7 @@ const OWN = 'nestjs-redis-lock';
 const RATE = 'opsPerSecond';
 const CPU = 'ownCpuUsPerOp';
 const REDIS_CPU = 'redisCpuUsPerOp';
+const SEMAPHORES = { [OWN]: `${OWN}, semaphore`, 'redis-semaphore': 'redis-semaphore, Semaphore' };
 const ON_NODES = {
   [OWN]: `${OWN}, 5 nodes`,
   floor: 'a bare majority',
@@ -92,7 +93,29 @@ export const PAGE_ROWS = [
     '每秒加锁：64 个调用者，各用一个信号量',
     'own-keys-semaphore',
     RATE,
-    { [OWN]: `${OWN}, semaphore`, 'redis-semaphore': 'redis-semaphore, Semaphore' },
+    SEMAPHORES,
+  ],
+  [
+    'Locks/s: 16 semaphores, 4 callers each',
+    '每秒加锁：16 个信号量，各有 4 个调用者',
+    'semaphores-in-use',
+    RATE,
+    SEMAPHORES,
+  ],
+  ['Locks/s: one semaphore, 4 callers', '每秒加锁：一个信号量，4 个调用者', 'semaphore-in-use', RATE, SEMAPHORES],
+  [
+    'Locks/s: 16 read locks, 4 callers each',
+    '每秒加锁：16 把读锁，各有 4 个调用者',
+    'readers',
+    RATE,
+    { [OWN]: `${OWN}, readers`, 'redis-semaphore': 'redis-semaphore, a large Semaphore' },
+  ],
+  [
+    'Calls/s: 64 callers with `coalesce`',
+    '每秒调用：64 个调用者，使用 `coalesce`',
+    'coalesce',
+    RATE,
+    { [OWN]: `${OWN}, coalesce`, 'redis-semaphore': 'redis-semaphore, a shared promise' },
   ],
   ['Locks/s: 64 callers, Cluster of 3 masters', '每秒加锁：64 个调用者，3 个主节点的集群', 'own-keys-cluster', RATE],
   [

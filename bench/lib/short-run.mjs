@@ -2,6 +2,7 @@ const OWN = 'nestjs-redis-lock';
 const FASTEST = ['redis-semaphore', '@verrou/core'];
 const IN_README = ['redis-semaphore', '@sesamecare-oss/redlock', 'redlock-universal', '@verrou/core'];
 const CONTENDED = [OWN, ...IN_README];
+const SEMAPHORES = [`${OWN}, semaphore`, 'redis-semaphore, Semaphore'];
 const ON_NODES = [`${OWN}, 5 nodes`, 'a bare majority', 'redis-semaphore, RedlockMutex'];
 
 /**
@@ -14,9 +15,13 @@ export const SHORT_RUN = {
   single: [OWN, 'floor', ...IN_README],
   'own-keys-8': [OWN, 'floor', ...FASTEST],
   'own-keys': [OWN, `${OWN}, metrics`, 'floor', ...IN_README, 'simple-redis-mutex', '@redis-kit/lock'],
-  'own-keys-semaphore': [`${OWN}, semaphore`, 'redis-semaphore, Semaphore'],
+  'own-keys-semaphore': SEMAPHORES,
   'own-keys-cluster': [OWN, 'redis-semaphore'],
   'own-keys-nodes': ON_NODES,
+  'semaphores-in-use': SEMAPHORES,
+  'semaphore-in-use': SEMAPHORES,
+  readers: [`${OWN}, readers`, 'redis-semaphore, a large Semaphore'],
+  coalesce: [`${OWN}, coalesce`, 'redis-semaphore, a shared promise'],
   distant: [OWN, `${OWN}, background release`, 'floor', ...FASTEST],
   route: [OWN, ...IN_README],
   'route-fastify': [OWN, ...IN_README],

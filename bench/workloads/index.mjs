@@ -39,6 +39,7 @@ import { memory } from './memory.mjs';
 import { ownKeys, ownKeys8, ownKeysCluster, ownKeysNodes, ownKeysSemaphore, single } from './own-keys.mjs';
 import { nodes } from './nodes.mjs';
 import { distantProcesses, distantWorkers, processes, readWrite, semaphore } from './processes.mjs';
+import { sharedKeysWorkloads } from './shared-keys.mjs';
 import { sustained1000, sustained200 } from './sustained.mjs';
 import { wake } from './wake.mjs';
 import { distant } from './distant.mjs';
@@ -56,6 +57,7 @@ export const workloads = [
   ownKeysSemaphore,
   ownKeysCluster,
   ownKeysNodes,
+  ...sharedKeysWorkloads,
   distant,
   ...routeWorkloads,
   burst200,

@@ -6,16 +6,17 @@ import { columns } from './nodes.mjs';
 import { isOwn, locks } from './takes.mjs';
 
 /**
- * Callers of one process that never want the same key.
+ * Callers of one process that never have to wait for each other.
  *
  * @param {import('./index.mjs').RoundContext} context
  * @param {number} count
  * @param {(caller: number, turn: number) => string} keyOf
+ * @param {number} [limit] how many callers of a key may be inside
  */
-export async function onFreeKeys({ open, counters, repeat }, count, keyOf) {
+export async function onFreeKeys({ open, counters, repeat }, count, keyOf, limit = 1) {
   const user = await open();
   return repeat(3_000, async (ms) => {
-    const callers = new Callers(user);
+    const callers = new Callers(user, 0, limit);
     const result = await measure(counters, async () => {
       callers.start(count, keyOf);
       await callers.record(ms);

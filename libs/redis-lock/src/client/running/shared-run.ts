@@ -8,9 +8,6 @@ import type { CoalesceMode } from '../options/coalesce-options.js';
 /** The runs in progress, by the scope of their lock. */
 const runsByScope = new WeakMap<LockScope, SharedRun>();
 
-/** Ends every withdrawn request. Nobody sees it, and an error for each would cost more than the rest of a call. */
-let withdrawal: LockAbortedError | undefined;
-
 /** One run of some work under a lock, and the calls that share its outcome. It's pending until it has the lock. */
 export class SharedRun {
   /** In order of arrival. */
@@ -39,7 +36,9 @@ export class SharedRun {
     runsByScope.set(lock.scope, this);
     const callers = [...this.callers];
     const leader = callers.findLast(({ mode }) => mode === 'next') ?? callers[0];
-    for (const caller of callers) caller.start(caller === leader ? lock : undefined);
+    // Nobody sees this error, and one for each request would cost more than the rest of a call.
+    const withdrawal = callers.length > 1 ? new LockAbortedError(lock.key, 'its run has started') : undefined;
+    for (const caller of callers) caller.start(caller === leader ? lock : undefined, withdrawal);
   }
 
   /** Runs the work, and notes how it ends. */
@@ -125,18 +124,14 @@ export class RunCaller {
     });
   }
 
-  start(lock: ScopeHandle | undefined): void {
-    this.withdraw();
+  start(lock: ScopeHandle | undefined, withdrawal: LockAbortedError | undefined): void {
+    this.withdrawn.error = withdrawal;
+    this.withdrawn.abort('its run has started');
     this.resolve(lock);
   }
 
   refuse(error: unknown): void {
-    this.withdraw();
+    this.withdrawn.abort('its caller has left');
     this.reject(error);
-  }
-
-  private withdraw(): void {
-    this.withdrawn.error = withdrawal ??= new LockAbortedError('', 'its run has started, or its caller has left');
-    this.withdrawn.abort();
   }
 }

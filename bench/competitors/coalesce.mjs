@@ -1,0 +1,39 @@
+// Callers share one run of some work under a lock. `acquire` is the whole call, so nothing is left to release.
+import { importLibrary } from './own.mjs';
+import { redisSemaphore } from './redis-semaphore.mjs';
+import { ttlMs } from './ttl.mjs';
+
+const nothing = async () => {};
+
+/** @type {import('./index.mjs').Competitor} */
+export const ownCoalesce = {
+  name: 'nestjs-redis-lock, coalesce',
+  group: 'coalesce',
+  async open(url, { lib }) {
+    const { createLockClient } = await importLibrary(lib);
+    const client = createLockClient({ connection: url, ttl: ttlMs, wait: Infinity });
+    return {
+      acquire: async (key) => client.run(key, nothing, { coalesce: 'running' }).then(() => nothing),
+      close: () => client.close(),
+    };
+  },
+};
+
+/** No peer has this feature, so its callers share a promise. @type {import('./index.mjs').Competitor} */
+export const redisSemaphoreCoalesce = {
+  name: 'redis-semaphore, a shared promise',
+  group: 'coalesce',
+  async open(url, options) {
+    const locks = await redisSemaphore.open(url, options);
+    /** @type {Map<string, Promise<typeof nothing>>} */
+    const runs = new Map();
+    const run = async (/** @type {string} */ key) => {
+      const release = await locks.acquire(key);
+      await nothing();
+      runs.delete(key);
+      await release();
+      return nothing;
+    };
+    return { acquire: async (key) => runs.getOrInsertComputed(key, run), close: locks.close };
+  },
+};
