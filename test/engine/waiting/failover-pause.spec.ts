@@ -81,6 +81,14 @@ describe.each([1_000, 250])('In the longest pause of a failover, with a commandT
     expect(await after(new Error('ECONNREFUSED'), prepare, 6_000)).toStrictEqual(failed);
   });
 
+  test('a shutdown waits for a release', async () => {
+    const locks = clientOf(fixture.store, timeoutMs);
+    const lock = await locks.acquire('order');
+    pause(fixture.store);
+    await Promise.all([lock.release().then(async () => locks.close()), fixture.pass(4_000)]);
+    await fixture.expectFree();
+  });
+
   test('a single attempt behind another caller finds the key busy', async () => {
     const behind = async (locks: LockClient) => async () => {
       void locks.run('order', work);

@@ -13,8 +13,8 @@ class Configured {
   constructor(@Optional() @Inject('parameter') readonly parameter?: unknown) {}
 }
 
-function leader(): Type {
-  @Leader('sweep')
+function leader(options = {}): Type {
+  @Leader('sweep', options)
   class Sweeper extends Configured {
     onElected(): void {}
   }
@@ -68,6 +68,11 @@ describeWithRedis('With one key in the modules of two cities', () => {
       await start((city) => providers(Sweeper, city), { warnings: { DUPLICATE_TASK: 'off' } });
     });
 
+    test('starts if locks are off, because all work then', async () => {
+      const Sweeper = define();
+      await expect(start((city) => [Sweeper, given(city)], { enabled: false })).resolves.toBeDefined();
+    });
+
     test.each<Row>([
       ['nothing', (Sweeper) => [Sweeper]],
       ['an alias', (Sweeper, city) => [{ provide: city, useExisting: Sweeper }, Sweeper]],
@@ -81,8 +86,14 @@ describeWithRedis('With one key in the modules of two cities', () => {
   });
 
   test('two classes of leaders are refused, and named', async () => {
-    const message = expect.stringContaining('@Leader("sweep"), and only one of them leads: Sweeper, Sweeper.');
+    const message = expect.stringContaining(
+      '@Leader("sweep"), and only one of them leads at a time: Sweeper, Sweeper.',
+    );
     await expect(start(() => [leader()])).rejects.toMatchObject({ ...REFUSAL, message });
+  });
+
+  test('leaders that take turns start with a warning', async () => {
+    expect(await start(() => [leader({ maxHold: '1m' })])).toEqual([expect.stringMatching(/^\[DUPLICATE_TASK]/)]);
   });
 
   test('one leader under two tokens starts without a warning', async () => {

@@ -36,27 +36,29 @@ describe('The limit of a backlog, with 1,000 MB for the old generation', () => {
   }
 
   test.each([
-    ['an empty heap', 0, 0, 'heapMb', 500],
-    ['a large cache', 600, 0, 'heapMb', 200],
-    ['a heap that is nearly full', 900, 0, 'heapMb', 149],
-    ['many Buffers', 0, 4_000, 'heapMb', 500],
-    ['payloads in Buffers', 0, 0, 'buffersMb', 500],
+    ['an empty heap', 0, 0, 'heapMb', 600],
+    ['a cache', 400, 0, 'heapMb', 200],
+    ['a heap that seems full', 800, 0, 'heapMb', 149],
+    ['many Buffers', 0, 4_000, 'heapMb', 600],
+    ['payloads in Buffers', 0, 500, 'buffersMb', 1_192],
   ] as const)('with %s (%d MB, and %d MB outside), lets %s grow by %d', async (_, heapMb, buffersMb, part, mb) => {
     start(heapMb, buffersMb);
     const before = state[part];
-    expect(await isReachedAfterCollection({ size: 1e6, isFailing: true, [part]: before + mb })).toBe(false);
+    expect(await isReachedAfterCollection({ size: 10_000, isFailing: true, [part]: before + mb })).toBe(false);
     expect(await isReachedAfterCollection({ [part]: before + mb + 1 })).toBe(true);
   });
 
-  test('is never reached while the store works, and counts what grew then as the application', async () => {
+  test('allows a call for every 64 kB of the limit in a full heap, also after earlier outages have filled it', async () => {
     start(0);
-    expect(await isReachedAfterCollection({ size: 1e6, heapMb: 600 })).toBe(false);
-    expect(await isReachedAfterCollection({ isFailing: true, heapMb: 800 })).toBe(false);
+    expect(await isReachedAfterCollection({ size: 1e6, heapMb: 700 })).toBe(false);
+    expect(await isReachedAfterCollection({ size: 1_192 * 16 - 1, isFailing: true })).toBe(false);
+    state.size++;
+    expect(limit.isReached).toBe(true);
   });
 
   test('ends with the outage, and starts anew with the next backlog', async () => {
     start(0);
-    expect(await isReachedAfterCollection({ size: 1_000, isFailing: true, heapMb: 600 })).toBe(true);
+    expect(await isReachedAfterCollection({ size: 1_000, isFailing: true, heapMb: 720 })).toBe(true);
     const isReachedWith = (changes: Partial<typeof state>): boolean => Object.assign(state, changes) && limit.isReached;
     const next = [{ size: 833 }, { size: 834 }, { isFailing: false }, { size: 0 }, { size: 5_000, isFailing: true }];
     expect(next.map(isReachedWith)).toEqual([false, true, false, false, false]);

@@ -5,20 +5,26 @@ import { runInBackground } from '../../shared/async-context.js';
 /** V8's limit includes the young generation, which can't keep a backlog. It takes at most this many bytes. */
 const YOUNG_BYTES = 192 * 2 ** 20;
 
+/** How full a backlog may make the old generation. The collection that shows it can come halfway from there to the end. */
+const MAX_FILL = 0.6;
+
 /** Fewer waiting calls are no backlog. */
 const MIN_BACKLOG = 100;
 
-/** The part of the heap's limit that a backlog may always take. The young generation can be far below its estimate. */
-const MIN_SHARE = 1 / 8;
+/**
+ * What a backlog gets even if the heap seems full already, since the young generation can be far below its estimate: this
+ * part of the limit, for as many calls as would fill that part at their usual size.
+ */
+const RESERVE = { part: 1 / 8, bytesPerCall: 8_192 };
 
 /**
- * Lets the calls that wait for a failing store take half of the heap that was free before the outage. It measures after
- * major collections, because at any other time much of the heap is garbage. A `FinalizationRegistry` wouldn't do: minor
- * collections clear it too.
+ * Limits the calls that wait for a failing store by the memory that has been taken since the outage began. It measures
+ * after major collections, because at any other time much of the heap is garbage. A `FinalizationRegistry` wouldn't do:
+ * minor collections clear it too.
  */
 export class BacklogLimit {
   private maxCalls = Infinity;
-  private baseline = usage();
+  private baseline = v8.getHeapStatistics();
   private readonly observer = new PerformanceObserver((list) => list.getEntries().some(isMajor) && this.measure());
 
   constructor(
@@ -41,22 +47,21 @@ export class BacklogLimit {
 
   private measure(): void {
     const { size } = this.calls;
-    const current = usage();
-    const { limit, total } = current;
-    if (size < MIN_BACKLOG || total < this.baseline.total || !this.isFailing()) this.baseline = current;
-    const free = limit - Math.min(limit / 2, YOUNG_BYTES) - this.baseline.heap;
-    const allowed = Math.max(free / 2, limit * MIN_SHARE);
-    const taken = total - this.baseline.total;
-    this.maxCalls = taken > allowed ? Math.max(MIN_BACKLOG, (size * allowed) / taken) : Infinity;
+    const current = v8.getHeapStatistics();
+    const { used_heap_size: heap, external_memory: buffers, heap_size_limit: limit } = current;
+    if (size < MIN_BACKLOG || heap < this.baseline.used_heap_size || !this.isFailing()) this.baseline = current;
+    const { used_heap_size: heapBefore, external_memory: buffersBefore } = this.baseline;
+    const callsWithin = (allowed: number, taken: number): number =>
+      taken > allowed ? (size * allowed) / Math.max(taken, 1) : Infinity;
+    const room = MAX_FILL * (limit - Math.min(limit / 2, YOUNG_BYTES)) - heapBefore;
+    const reserve = RESERVE.part * limit;
+    const inReserve = Math.min(reserve / RESERVE.bytesPerCall, callsWithin(reserve, heap - heapBefore));
+    const inHeap = Math.max(inReserve, callsWithin(room, heap - heapBefore));
+    // Buffers don't count toward V8's limit, but it shows how much memory the process is meant to have.
+    this.maxCalls = Math.max(MIN_BACKLOG, Math.min(inHeap, callsWithin(limit, buffers - buffersBefore)));
   }
 }
 
 function isMajor(entry: PerformanceEntry): boolean {
   return (entry as { detail?: { kind?: number } }).detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
-}
-
-/** In bytes. Buffers can be part of a backlog, but don't count toward V8's limit. */
-function usage(): { readonly heap: number; readonly total: number; readonly limit: number } {
-  const { used_heap_size: heap, external_memory: buffers, heap_size_limit: limit } = v8.getHeapStatistics();
-  return { heap, total: heap + buffers, limit };
 }
