@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import { describe, expect, test } from '@jest/globals';
 import {
+  createLockClient,
   currentLock,
   FencedError,
   LockAnswerNotKeptError,
@@ -144,4 +145,21 @@ describeWithRedis("An error's message", () => {
     expect(message).toContain(part);
     expect(message).toBe(details);
   });
+});
+
+test('A busy error has a stack trace only if somebody gets it', async () => {
+  const locks = createLockClient({ store: 'memory' });
+  const held = await locks.acquire('order');
+  const frames: number[] = [];
+  const { prepareStackTrace, stackTraceLimit } = Error;
+  Error.prepareStackTrace = (_, sites) => String(frames.push(sites.length));
+  try {
+    await locks.tryRun('order', () => undefined);
+    await locks.run('order', () => undefined, { wait: 0 }).catch(() => undefined);
+  } finally {
+    Error.prepareStackTrace = prepareStackTrace;
+  }
+  expect([frames.map(Boolean), Error.stackTraceLimit]).toEqual([[false, true], stackTraceLimit]);
+  await held.release();
+  await locks.close();
 });
