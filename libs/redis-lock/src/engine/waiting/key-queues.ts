@@ -34,7 +34,7 @@ export class KeyQueues {
 
   /** Makes all callers that wait for permits of a lock poll the store. */
   pollWaiters(key: string): void {
-    for (const queue of this.shared.get(key)?.values() ?? []) queue.pollAll();
+    for (const queue of this.shared.get(key)?.values() ?? []) queue.polling.pollAll();
   }
 
   private exclusiveQueue(key: string): KeyQueue {
