@@ -1,0 +1,78 @@
+import type { LockHolder, TimeoutCause } from '../../shared/holder-messages.js';
+import { time } from '../../shared/time.js';
+import type { HeldReply } from '../../store/lock-store.js';
+import type { Hold } from '../holding/hold.js';
+import type { Admission } from './admission.js';
+import type { Contender, ContenderDeps } from './contender.js';
+import { HolderWatch } from './holder-watch.js';
+import type { LockRequest } from './request.js';
+
+/** What a diagnosis reads of its key queue. */
+export interface DiagnosedQueue {
+  readonly oldest: Contender | undefined;
+  readonly waiterCount: number;
+  readonly contenderCount: number;
+  contenderOf(request?: LockRequest): Contender | undefined;
+}
+
+/** Finds out why the callers of a key queue don't get the lock, for their errors. */
+export class WaitDiagnosis {
+  private holderWatch: HolderWatch | undefined;
+  /** When the holder was last seen to change, or an attempt failed, in ms of the monotonic clock. */
+  private turnedAt = -Infinity;
+
+  constructor(
+    private readonly queue: DiagnosedQueue,
+    private readonly admission: Admission,
+    private readonly deps: ContenderDeps,
+  ) {}
+
+  /** The hold of the caller in this process that has the lock exclusively. */
+  get hold(): Hold | undefined {
+    return this.admission.exclusive?.hold;
+  }
+
+  onHeld(reply: HeldReply): void {
+    const before = this.holderWatch;
+    this.holderWatch = before?.follow(reply) ?? new HolderWatch(reply);
+    if (before && before !== this.holderWatch) this.turnedAt = time.now();
+  }
+
+  onUnreachable(): void {
+    this.turnedAt = time.now();
+  }
+
+  /** Who holds the lock, as far as this process knows. */
+  holderFor(request?: LockRequest): LockHolder | undefined {
+    const { exclusive, newest } = this.admission;
+    return exclusive?.holder ?? this.queue.contenderOf(request)?.heldReply ?? newest?.holder;
+  }
+
+  /** Returns the cause of a caller's timeout if that holder has stopped renewing its lease. */
+  explainTimeout(request: LockRequest, holder: LockHolder): TimeoutCause | undefined {
+    return this.holderWatch?.explainTimeout(holder, request.settings, this.deps.inbox.instance);
+  }
+
+  /** How many callers wait for the key, as far as this process knows: local callers, and the members of other processes. */
+  countWaiters(request: LockRequest): number {
+    const { queue } = this;
+    const queued = queue.contenderOf(request)?.heldReply?.queued ?? 0;
+    return Math.max(1, queue.waiterCount) + Math.max(0, queued - queue.contenderCount);
+  }
+
+  /** Returns the cause if the store is unreachable. Once a command has been pending for long, the last reply no longer counts. */
+  unreachableFor(request?: LockRequest): { readonly cause: unknown } | undefined {
+    if (this.admission.exclusive) return undefined;
+    const cause = request && this.replicaFailureFor(request);
+    return cause ? { cause } : (this.queue.contenderOf(request)?.unreachable ?? this.queue.oldest?.unreachable);
+  }
+
+  /**
+   * Without replicas, the nodes take turns at a lock that none can confirm, and each sees another as its holder. A holder
+   * that has stayed for a caller's whole wait is a real one.
+   */
+  private replicaFailureFor({ key, settings, started }: LockRequest): Error | undefined {
+    const hasTurned = this.turnedAt > started.monotonic;
+    return hasTurned && settings.replicas === undefined ? this.deps.store.replicaFailure?.(key.text) : undefined;
+  }
+}
