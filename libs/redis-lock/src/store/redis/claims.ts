@@ -39,6 +39,6 @@ export async function guardClaim(
   const reading = replied.then(({ status }) => (status === 'acquired' ? undefined : ''));
   return eviction.guard(key, reading).then(
     () => replied,
-    async () => ({ ...(await replied), isUnanswered: false }),
+    async () => ({ ...(await replied), hasNoResult: false }),
   );
 }

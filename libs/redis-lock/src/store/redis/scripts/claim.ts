@@ -23,7 +23,7 @@ ${acquireScript.source}`,
   (raw, args) => {
     if (typeof raw !== 'string' && raw[0] === 'answered') return answeredReply(raw[1]);
     const reply = acquireScript.read(raw, args);
-    return reply.status === 'acquired' ? { isUnanswered: true, ...reply } : reply;
+    return reply.status === 'acquired' ? { hasNoResult: true, ...reply } : reply;
   },
 );
 
