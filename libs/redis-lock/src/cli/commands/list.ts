@@ -28,7 +28,7 @@ export function addList(program: Command): void {
         if (locks.length === 0) return noLocksText(target.prefix, pattern);
         const rows = locks.toSorted((a, b) => (a.key < b.key ? -1 : 1));
         const rest = more ? '\nThere may be more: raise --limit, or pass a pattern.' : '';
-        return tableText(rows, LOCK_COLUMNS, output.colors, output.width) + rest;
+        return tableText(rows, LOCK_COLUMNS, output.style, output.width) + rest;
       });
       return locks.length > 0 ? EXIT.ok : EXIT.finding;
     },

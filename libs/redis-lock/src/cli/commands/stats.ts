@@ -47,7 +47,7 @@ const HOTTEST: readonly Column<Statistics['hottest'][number]>[] = [
   { head: 'WAITING', text: ({ waiting }) => String(waiting), align: 'right' },
 ];
 
-function statisticsText(statistics: Statistics, { colors, width }: Output): string {
+function statisticsText(statistics: Statistics, { style, width }: Output): string {
   const { locks, waiting, longestHeld, longestWaiting, hottest, templates, processes } = statistics;
   const head = [
     `${locks} locked, ${waiting} waiting`,
@@ -55,9 +55,9 @@ function statisticsText(statistics: Statistics, { colors, width }: Output): stri
     ...recordText('Waiting longest:', longestWaiting),
   ].join('\n');
   const tables = [
-    hottest.length > 0 ? tableText(hottest, HOTTEST, colors, width) : '',
-    tableText(templates, sums('TEMPLATE'), colors, width),
-    processes.length > 0 ? tableText(processes, sums('PROCESS'), colors, width) : '',
+    hottest.length > 0 ? tableText(hottest, HOTTEST, style, width) : '',
+    tableText(templates, sums('TEMPLATE'), style, width),
+    processes.length > 0 ? tableText(processes, sums('PROCESS'), style, width) : '',
   ];
   return [head, ...tables.filter(Boolean)].join('\n\n');
 }

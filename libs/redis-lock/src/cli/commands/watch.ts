@@ -91,14 +91,14 @@ async function drawTable(
   process.stdout.off('resize', draw);
 }
 
-function frameText(latest: Refresh, order: Order, { colors, width = 80 }: Output, empty: string): string {
+function frameText(latest: Refresh, order: Order, { style, width = 80 }: Output, empty: string): string {
   const time = new Date().toTimeString().slice(0, 8);
-  if ('error' in latest) return `${time}  Locks unknown\n${colors.red(printable(latest.error).slice(0, width))}`;
+  if ('error' in latest) return `${time}  Locks unknown\n${style('red', printable(latest.error).slice(0, width))}`;
   const { locks, more } = latest;
   const head = `${time}  ${locks.length}${more ? '+' : ''} locked, by ${order.name}`;
   const help = '  w waiting  a age  q quit';
-  const title = head + (head.length + help.length <= width ? colors.dim(help) : '');
-  const table = locks.length > 0 ? tableText(locks.toSorted(order.compare), LOCK_COLUMNS, colors, width) : empty;
+  const title = head + (head.length + help.length <= width ? style('dim', help) : '');
+  const table = locks.length > 0 ? tableText(locks.toSorted(order.compare), LOCK_COLUMNS, style, width) : empty;
   return `${title}\n\n${table}`;
 }
 

@@ -41,12 +41,12 @@ const WAITERS: readonly [...Column<LockWaiter>[], Column<LockWaiter>] = [
 const TAKEN = { read: 'is read-locked', write: 'is write-locked', lock: 'is held', semaphore: 'is held' } as const;
 
 /** Describes who holds a lock and who waits for it. */
-export function detailsText(lock: LockDetails, { colors, width }: Output, target: Target): string {
+export function detailsText(lock: LockDetails, { style, width }: Output, target: Target): string {
   const { key, holders, waiters, waiting, permits } = lock;
   const kind = permits === undefined ? kindText(lock) : `semaphore of ${permits}`;
-  const parts = [`${colors.bold(printable(key))} ${stateText(lock, target)}${kind === '' ? '' : ` (${kind})`}`];
-  if (holders.length > 0) parts.push(tableWithFullLastColumn(holders, HOLDERS, colors, width));
-  if (waiters.length > 0) parts.push(tableWithFullLastColumn(waiters, WAITERS, colors, width));
+  const parts = [`${style('bold', printable(key))} ${stateText(lock, target)}${kind === '' ? '' : ` (${kind})`}`];
+  if (holders.length > 0) parts.push(tableWithFullLastColumn(holders, HOLDERS, style, width));
+  if (waiters.length > 0) parts.push(tableWithFullLastColumn(waiters, WAITERS, style, width));
   if (waiting > waiters.length) parts.push(`${waiting - waiters.length} more waiting.`);
   return parts.join('\n\n');
 }

@@ -1,8 +1,8 @@
-import pc from 'picocolors';
+import { styleText } from 'node:util';
 import { printableJson } from './printable.js';
 
-/** Colours, or functions that return their text as it is. */
-export type Colors = ReturnType<typeof pc.createColors>;
+/** Gives a text a colour or weight, or returns it as it is. */
+export type Style = (format: 'bold' | 'dim' | 'green' | 'yellow' | 'red', text: string) => string;
 
 /** The values of the output flags. */
 export interface OutputFlags {
@@ -13,13 +13,12 @@ export interface OutputFlags {
 
 /** Prints a command's result, as text or as JSON. */
 export class Output {
-  readonly colors: Colors;
+  readonly style: Style;
   readonly isJson: boolean;
 
   constructor({ json = false, color = true }: OutputFlags) {
     this.isJson = json;
-    const isTerminal = Boolean(process.stdout.isTTY);
-    this.colors = pc.createColors(color && isTerminal && !process.env['NO_COLOR']);
+    this.style = color && process.stdout.isTTY ? styleText : (_, text): string => text;
   }
 
   /** The terminal's width in characters; undefined without a terminal, where lines have no limit. */

@@ -1,5 +1,5 @@
 import CliTable from 'cli-table3';
-import type { Colors } from './output.js';
+import type { Style } from './output.js';
 
 /** A column of a table. */
 export interface Column<Row> {
@@ -29,28 +29,28 @@ const NO_LINES = Object.fromEntries(
 export function tableText<Row>(
   rows: readonly Row[],
   columns: readonly Column<Row>[],
-  colors: Colors,
+  style: Style,
   width = Infinity,
 ): string {
-  const { lines, widest } = draw(rows, columns, colors);
+  const { lines, widest } = draw(rows, columns, style);
   if (widest <= width) return lines;
   const [toDrop] = columns
     .filter(({ dropOrder }) => dropOrder !== undefined)
     .sort((a, b) => (b.dropOrder ?? 0) - (a.dropOrder ?? 0));
   const shrinking = columns.findIndex(({ shrinks }) => shrinks);
   const column = columns[shrinking];
-  const fullWidth = column ? draw(rows, [column], colors).widest : 0;
+  const fullWidth = column ? draw(rows, [column], style).widest : 0;
   const availableWidth = fullWidth - (widest - width);
   if (toDrop && availableWidth < Math.min(fullWidth, MIN_WIDTH)) {
     return tableText(
       rows,
       columns.filter((each) => each !== toDrop),
-      colors,
+      style,
       width,
     );
   }
   if (!column) return lines;
-  return draw(rows, columns, colors, { [shrinking]: Math.max(MIN_WIDTH, availableWidth) + GAP }).lines;
+  return draw(rows, columns, style, { [shrinking]: Math.max(MIN_WIDTH, availableWidth) + GAP }).lines;
 }
 
 /**
@@ -60,14 +60,14 @@ export function tableText<Row>(
 export function tableWithFullLastColumn<Row>(
   rows: readonly Row[],
   columns: readonly [...Column<Row>[], Column<Row>],
-  colors: Colors,
+  style: Style,
   width = Infinity,
 ): string {
-  const { lines, widest } = draw(rows, columns, colors);
+  const { lines, widest } = draw(rows, columns, style);
   if (widest <= width) return lines;
   const last = columns[columns.length - 1] as Column<Row>;
-  const ends = [colors.dim(last.head), ...rows.map(last.text)];
-  const others = tableText(rows, columns.slice(0, -1), colors, width).split('\n');
+  const ends = [style('dim', last.head), ...rows.map(last.text)];
+  const others = tableText(rows, columns.slice(0, -1), style, width).split('\n');
   return others.map((line, index) => `${line}\n  ${ends[index]}`).join('\n');
 }
 
@@ -75,7 +75,7 @@ export function tableWithFullLastColumn<Row>(
 function draw<Row>(
   rows: readonly Row[],
   columns: readonly Column<Row>[],
-  colors: Colors,
+  style: Style,
   widths: Readonly<Record<number, number>> = {},
 ): { readonly lines: string; readonly widest: number } {
   const table = new CliTable({
@@ -85,7 +85,7 @@ function draw<Row>(
     colWidths: columns.map((_, index) => widths[index] ?? null),
   });
   table.push(
-    columns.map(({ head }) => colors.dim(head)),
+    columns.map(({ head }) => style('dim', head)),
     ...rows.map((row) => columns.map(({ text }) => text(row))),
   );
   const [ruler = '', ...lines] = table.toString().split('\n');

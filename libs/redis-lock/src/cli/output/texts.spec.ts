@@ -1,5 +1,4 @@
 import { describe, expect, test } from '@jest/globals';
-import pc from 'picocolors';
 import { clockText, fromClockText } from './clock-text.js';
 import { durationText } from './duration-text.js';
 import { tableText, tableWithFullLastColumn, type Column } from './table.js';
@@ -47,7 +46,7 @@ describe('A table', () => {
     { head: 'WAITING', text: ({ waiting }) => String(waiting), align: 'right' },
   ];
   const rows = [{ key: 'scheduler:nightly-report', kind: 'lock', waiting: 12 }];
-  const at = (width?: number): string[] => tableText(rows, columns, pc.createColors(false), width).split('\n');
+  const at = (width?: number): string[] => tableText(rows, columns, (_, text) => text, width).split('\n');
 
   test('is as wide as it needs to be', () => {
     expect(at()).toEqual(['KEY                       KIND  WAITING', 'scheduler:nightly-report  lock       12']);
@@ -63,7 +62,7 @@ describe('A table', () => {
 
   test('moves a last column that must stay whole to separate lines', () => {
     const all = [{ head: 'KIND', text: ({ kind }: Row) => kind }, { head: 'KEY', text: ({ key }: Row) => key }] as const; // prettier-ignore
-    const lines = (width: number): string => tableWithFullLastColumn(rows, all, pc.createColors(false), width);
+    const lines = (width: number): string => tableWithFullLastColumn(rows, all, (_, text) => text, width);
     expect(lines(30)).toBe('KIND  KEY\nlock  scheduler:nightly-report');
     expect(lines(29)).toBe('KIND\n  KEY\nlock\n  scheduler:nightly-report');
   });
@@ -72,7 +71,7 @@ describe('A table', () => {
     const [head = '', row = ''] = tableText(
       [{ key: '订单:7', kind: 'lock', waiting: 0 }],
       columns,
-      pc.createColors(false),
+      (_, text) => text,
     ).split('\n');
     expect([head, row]).toEqual(['KEY     KIND  WAITING', '订单:7  lock        0']);
   });
