@@ -56,6 +56,14 @@ describe('The limit of a backlog, with 1,000 MB for the old generation', () => {
     expect(limit.isReached).toBe(true);
   });
 
+  test('keeps counting Buffers while a cache shrinks', async () => {
+    start(500);
+    expect(await isReachedAfterCollection({ size: 10_000, isFailing: true, heapMb: 400, buffersMb: 1_000 })).toBe(
+      false,
+    );
+    expect(await isReachedAfterCollection({ heapMb: 300, buffersMb: 1_200 })).toBe(true);
+  });
+
   test('ends with the outage, and starts anew with the next backlog', async () => {
     start(0);
     expect(await isReachedAfterCollection({ size: 1_000, isFailing: true, heapMb: 720 })).toBe(true);

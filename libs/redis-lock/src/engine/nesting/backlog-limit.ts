@@ -24,7 +24,8 @@ const RESERVE = { part: 1 / 8, bytesPerCall: 8_192 };
  */
 export class BacklogLimit {
   private maxCalls = Infinity;
-  private baseline = v8.getHeapStatistics();
+  /** The least that was in use since the outage began. */
+  private baseline = usage();
   private readonly observer = new PerformanceObserver((list) => list.getEntries().some(isMajor) && this.measure());
 
   constructor(
@@ -47,10 +48,10 @@ export class BacklogLimit {
 
   private measure(): void {
     const { size } = this.calls;
-    const current = v8.getHeapStatistics();
-    const { used_heap_size: heap, external_memory: buffers, heap_size_limit: limit } = current;
-    if (size < MIN_BACKLOG || heap < this.baseline.used_heap_size || !this.isFailing()) this.baseline = current;
-    const { used_heap_size: heapBefore, external_memory: buffersBefore } = this.baseline;
+    const { heap, buffers, limit } = usage();
+    const before = size >= MIN_BACKLOG && this.isFailing() ? this.baseline : { heap, buffers };
+    const [heapBefore, buffersBefore] = [Math.min(heap, before.heap), Math.min(buffers, before.buffers)];
+    this.baseline = { heap: heapBefore, buffers: buffersBefore, limit };
     const callsWithin = (allowed: number, taken: number): number =>
       taken > allowed ? (size * allowed) / Math.max(taken, 1) : Infinity;
     const room = MAX_FILL * (limit - Math.min(limit / 2, YOUNG_BYTES)) - heapBefore;
@@ -64,4 +65,10 @@ export class BacklogLimit {
 
 function isMajor(entry: PerformanceEntry): boolean {
   return (entry as { detail?: { kind?: number } }).detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
+}
+
+/** In bytes. */
+function usage(): { readonly heap: number; readonly buffers: number; readonly limit: number } {
+  const { used_heap_size: heap, external_memory: buffers, heap_size_limit: limit } = v8.getHeapStatistics();
+  return { heap, buffers, limit };
 }

@@ -53,6 +53,7 @@ export class KeyQueues {
     const { permits } = share;
     const queues = this.shared.get(key) ?? new Map<number, KeyQueue>();
     const known = queues.get(permits);
+    if (queues.size > (known ? 1 : 0)) for (const other of queues.values()) if (other !== known) other.cancelSpared();
     if (known) return known;
     const requests = new LinkedList<LockRequest>();
     const areOthersWaiting = (): boolean => {
