@@ -23,6 +23,12 @@ export const BEFORE_NUMBER = '#';
  */
 export const RATIONED = '0';
 
+/**
+ * `<client>#00<n>`: a candidate of an election, which is meant to wait. Scripts accept only digits there, and take it
+ * for a member that accepts rationed tokens.
+ */
+export const CANDIDATE = '00';
+
 /** `<member>/<token>`: a hold, as a field of the lock's hash, or in its sorted set if the lock has shares. */
 export const BEFORE_TOKEN = '/';
 
@@ -89,6 +95,11 @@ export function formatHold({ member, token }: { readonly member: string; readonl
 export function clientOf(member: string): string {
   const end = member.lastIndexOf(BEFORE_NUMBER);
   return end < 0 ? member : member.slice(0, end);
+}
+
+/** Whether a member's name marks it as a candidate of an election. */
+export function isCandidateMember(member: string): boolean {
+  return member.includes(BEFORE_NUMBER + CANDIDATE);
 }
 
 /** When a token was issued, in ms since 1970. Tokens follow the store's clock in µs. */

@@ -12,6 +12,6 @@ export interface EngineDeps {
   readonly deadlines: Deadlines;
   readonly withCommandTimeout: WithCommandTimeout;
   readonly releases: Releases;
-  /** Returns the name of a new member of this client. */
-  readonly newMember: () => string;
+  /** Returns the name of a new member of this client. That of an election's candidate has a mark. */
+  readonly newMember: (isCandidate?: boolean) => string;
 }
