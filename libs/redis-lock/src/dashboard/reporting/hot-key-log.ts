@@ -2,34 +2,34 @@ import { HotKeys } from '../../engine/observing/hot-keys.js';
 import type { HotKeyRow } from '../frames.js';
 import { POINT_MS, POINTS } from './messages.js';
 
-/** The log has two windows, the current and the previous one. Each lasts this long, in ms. */
-const HALF_MS = (POINT_MS * POINTS) / 2;
+/** Waits are counted in windows of this length, in ms, and forgotten a window at a time. */
+const WINDOW_MS = 15_000;
 
 /** How many keys are reported. */
 const HOTTEST = 20;
 
-/** The keys that callers have waited for most in the last minutes. */
+/** The keys that callers have waited for most, in the time that the activity covers. */
 export class HotKeyLog {
-  private earlier = new HotKeys();
-  private current = new HotKeys();
-  private since = Date.now();
+  /** By the time at which each ends. */
+  private readonly windows = new Map<number, HotKeys>();
 
   waited(key: string, ms: number): void {
-    this.rotate();
-    this.current.record(key, ms);
+    const end = Math.ceil(Date.now() / WINDOW_MS) * WINDOW_MS;
+    let window = this.windows.get(end);
+    if (!window) {
+      this.forgetOld();
+      this.windows.set(end, (window = new HotKeys()));
+    }
+    window.record(key, ms);
   }
 
   rows(): HotKeyRow[] {
-    this.rotate();
-    return mergeHotKeys([...this.earlier.top(HOTTEST), ...this.current.top(HOTTEST)]);
+    this.forgetOld();
+    return mergeHotKeys([...this.windows.values()].flatMap((window) => window.top(Infinity)));
   }
 
-  private rotate(): void {
-    const halves = Math.floor((Date.now() - this.since) / HALF_MS);
-    if (halves < 1) return;
-    this.earlier = halves === 1 ? this.current : new HotKeys();
-    this.current = new HotKeys();
-    this.since += halves * HALF_MS;
+  private forgetOld(): void {
+    for (const end of this.windows.keys()) if (end < Date.now() - POINT_MS * POINTS) this.windows.delete(end);
   }
 }
 
