@@ -27,6 +27,12 @@ export interface PlotData {
 
 const HEIGHT = 170;
 
+/** The font of the axes. */
+const FONT = '12px system-ui, sans-serif';
+
+/** The y-axis is at least this wide, so that most plots line up. Its labels leave the margin free. */
+const Y_AXIS = { minWidth: 62, margin: 10 };
+
 /** Plots figures over time. It's a custom element, so that the canvas is created and destroyed with its DOM node. */
 export class PlotElement extends HTMLElement {
   chart!: Chart;
@@ -57,7 +63,12 @@ export class PlotElement extends HTMLElement {
     this.#plot?.destroy();
     if (!this.isConnected || !this.#data) return;
     const color = (name: string) => resolve(this, name);
-    const axis = { stroke: color('muted'), grid: { stroke: color('line'), width: 1 }, ticks: { show: false } };
+    const axis = {
+      font: FONT,
+      stroke: color('muted'),
+      grid: { stroke: color('line'), width: 1 },
+      ticks: { show: false },
+    };
     const { lines, format, minTop } = this.chart;
     this.#plot = new uPlot(
       {
@@ -69,7 +80,7 @@ export class PlotElement extends HTMLElement {
         scales: { x: { time: true }, y: { range: (_, __, most) => [0, Math.max(most * 1.1, minTop)] } },
         axes: [
           { ...axis, size: 30, space: 90, values: (_, ticks) => ticks.map(time) },
-          { ...axis, size: 62, values: (_, ticks) => ticks.map(format) },
+          { ...axis, size: widthOfLabels, values: (_, ticks) => ticks.map(format) },
         ],
         series: [
           { label: text.time, value: (_, at) => (at === null ? '' : time(at)) },
@@ -101,6 +112,15 @@ export class PlotElement extends HTMLElement {
     });
     showLatest(plot);
   }
+}
+
+/** The length of a label depends on its value and its language. There are none before the first layout. */
+function widthOfLabels({ ctx }: uPlot, labels: readonly string[] | null): number {
+  ctx.save();
+  ctx.font = FONT;
+  const widths = (labels ?? []).map((label) => Math.ceil(ctx.measureText(label).width) + Y_AXIS.margin);
+  ctx.restore();
+  return Math.max(Y_AXIS.minWidth, ...widths);
 }
 
 /** A line needs two samples, so one without a neighbour is drawn as a dot. */
