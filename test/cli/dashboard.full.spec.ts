@@ -128,7 +128,9 @@ describeWithRedisServer('The dashboard command', () => {
   test('serves the page while Redis is unreachable, and reports the outage', async () => {
     const program = await serve([], NOWHERE);
     const page = await watch(program.url);
-    expect(await page.until('it has a problem', ({ problems }) => problems?.[0])).toContain('Redis is unreachable');
+    expect(await page.until('it has a problem', ({ problems }) => problems?.[0]?.message)).toContain(
+      'Redis is unreachable',
+    );
     expect(await program.end()).toBe(0);
     expect(program.stderr).toMatch(
       /^warning: \[REDIS_UNREACHABLE\] Redis is unreachable, .* ECONNREFUSED 127\.0\.0\.1:1\n$/,

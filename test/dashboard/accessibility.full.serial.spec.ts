@@ -119,6 +119,22 @@ describeWithRedis('The accessibility of the dashboard', () => {
       }
     });
 
+    test('hides no lease, key or failure on a phone', async () => {
+      const page = await openLocks(browser, await start(), { viewport: PHONE });
+      const shown: Record<string, string> = {};
+      const cutKeys = `[...document.querySelectorAll('table .key')].filter((key) => key.scrollWidth > key.clientWidth).length`;
+      for await (const view of eachView(page)) {
+        shown[view] = await textOf(page.locator('main table:not(.u-legend) tbody').first());
+        expect([view, await page.evaluate(cutKeys)]).toEqual([view, 0]);
+      }
+      expect(shown).toMatchObject({
+        '#/': expect.stringMatching(/ (9m|10m)/),
+        '#/lock/order%3A7': expect.stringMatching(/Lease left (9m|10m)/),
+        '#/processes': expect.stringContaining('not reporting'),
+        '#/activity': expect.stringContaining('Timed out 0 Refused 0 Lost 0'),
+      });
+    });
+
     test("shows all of a lock's history on a phone", async () => {
       const { url, locks } = await fixture.server({ imports: [dashboard()] });
       const page = await openLocks(browser, `${url}/locks#/lock/order%3A7`, { viewport: PHONE });

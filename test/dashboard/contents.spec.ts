@@ -69,20 +69,13 @@ describeWithRedis('The dashboard stream', () => {
     expect(framesWith('order:7')).toBe(before);
   });
 
-  test('does not count the candidates of an election as waiting callers', async () => {
-    const [one, other] = [await node(), await node()];
-    const elected = new Promise<void>((resolve) => {
-      for (const { locks } of [one, other]) locks.elect('leader', { onElected: () => resolve() });
-    });
-    await elected;
-    await waitFor(async () => (await one.locks.inspect('leader')).waiting === 1, { what: 'the other one waits' });
-    const page = await openStream(one, 'leader');
-    // Only its process's report shows that a waiter is a candidate, and that can arrive after the queue.
-    const open = await page.until(
-      'the queued candidate is not counted',
-      ({ open: lock }) => lock?.waiters.length === 1 && lock.waiting === 0 && lock,
-    );
-    expect(open).toMatchObject({ held: 1, waiting: 0 });
+  test('does not count the candidates of an election as waiting callers, although they do not report', async () => {
+    const server = await node();
+    for (const locks of [fixture.client(), fixture.client()]) locks.elect('leader', { onElected: () => undefined });
+    await waitFor(async () => (await server.locks.inspect('leader')).waiters[0]?.listening, { what: 'one waits' });
+    const page = await openStream(server, 'leader');
+    const open = await page.until('the lock appears', (frame) => frame.open);
+    expect(open).toMatchObject({ held: 1, waiting: 0, candidates: 1, waiters: [{ isCandidate: true }] });
   });
 
   test('does not count a waiter that has died in the queue', async () => {
@@ -169,7 +162,7 @@ describeWithRedis('The dashboard stream', () => {
     const server = await fixture.server({ lock: { connection: 'redis://127.0.0.1:1' }, imports: [dashboard()] });
     const page = await openStream(server);
     const problems = await page.until('the problem is reported', (frame) => frame.problems?.length && frame.problems);
-    expect(problems).toEqual([expect.stringMatching(/Redis|store/)]);
+    expect(problems).toMatchObject([{ reason: 'unreachable', message: expect.stringContaining('Redis') }]);
     expect(server.app.get(LockService)).toBe(server.locks);
   });
 });

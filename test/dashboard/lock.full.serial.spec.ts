@@ -45,7 +45,7 @@ describeWithRedis('The page of one lock', () => {
       const { url } = await start();
       await lockOnHost(fixture, 'order:7');
       const page = await openLocks(browser, url + ORDER);
-      await page.getByText('The queue is empty.').waitFor();
+      await page.getByText('The queue in Redis is empty.').waitFor();
       await fixture.redis.del(fixture.redisKey('order:7'));
       await page.getByRole('link', { name: 'Locks' }).click();
       await page.getByText('Nobody holds a lock right now.').waitFor();
@@ -83,6 +83,50 @@ describeWithRedis('The page of one lock', () => {
       await waiting;
     });
 
+    test('stops saying that the lock was taken from a process once that holds it again', async () => {
+      const { url, locks } = await start();
+      await locks.acquire('order:7', { reentrant: false });
+      const page = await openLocks(browser, url + ORDER);
+      await page.getByRole('button', { name: 'Release the lock of' }).click();
+      await page.getByRole('dialog').getByRole('button', { name: 'Release the lock' }).click();
+      const [outcome, free] = [page.locator('.outcome'), page.getByText('Nobody holds this lock.')];
+      await free.waitFor();
+      expect(await textOf(outcome)).toMatch(/^The lock was taken from/);
+      const again = await locks.acquire('order:7', { reentrant: false });
+      await page.getByText('Held by').waitFor();
+      expect(await outcome.innerText()).toBe('');
+      await again.release();
+      await free.waitFor();
+      expect(await outcome.innerText()).toBe('');
+    });
+
+    test('labels the candidates of an election, and a waiter that has died', async () => {
+      const { url } = await start(false);
+      await lockOnHost(fixture, 'order:7');
+      const queue = `${fixture.redisKey('order:7')}:queue`;
+      await fixture.redis
+        .multi()
+        .zadd(queue, 1, `web-3-412-${'0'.repeat(32)}#1`)
+        .pexpire(queue, 600_000)
+        .exec();
+      fixture.client().elect('order:7', { onElected: () => undefined });
+      const page = await openLocks(browser, url + ORDER);
+      expect(await textOf(page.locator('.verdict', { hasText: 'candidate' }))).toMatch(
+        /^Held by [^.]*\. 1 candidate stands by to become the leader\.$/,
+      );
+      await untilCount(table(page, 'Queue'), 2);
+      expect(await table(page, 'Queue').locator('th .second').allInnerTexts()).toEqual([
+        'not listening, may have stopped',
+        'candidate',
+      ]);
+    });
+
+    test.each([1_025, 20_000])('says that a key of %i bytes is too long', async (bytes) => {
+      const { url } = await start();
+      const page = await openLocks(browser, `${url}/locks#/lock/${'k'.repeat(bytes)}`);
+      expect(await textOf(page.locator('.verdict'))).toContain('A key has at most 1,024 bytes.');
+    });
+
     test("says that a holder had already left, and does not release the next holder's lock", async () => {
       const { url } = await start();
       await lockOnHost(fixture, 'order:7');
@@ -108,7 +152,7 @@ describeWithRedis('The page of one lock', () => {
       await dialog.getByRole('button', { name: 'Remove from the queue' }).click();
       expect(await removed).toMatchObject({ code: 'LOCK_BUSY' });
       expect(await textOf(page.locator('.outcome', { hasText: /./ }))).toMatch(/ is no longer in the queue\.$/);
-      await page.getByText('The queue is empty.').waitFor();
+      await page.getByText('The queue in Redis is empty.').waitFor();
       expect(await fixture.isLocked('order:7')).toBe(true);
     });
 

@@ -96,7 +96,7 @@ describeWithRedis('The list of locks', () => {
       const requested: string[] = [];
       page.on('request', (request) => requested.push(new URL(request.url()).search));
       await page.getByRole('searchbox').fill(unlisted);
-      expect(await textOf(rowOf(page, unlisted))).toMatch(/^order:\d+:paid order:<> 0 web-2/);
+      expect(await textOf(rowOf(page, unlisted))).toMatch(/^order:\d+:paid order:<> ≥0 web-2/);
       await page.getByRole('searchbox').fill('order:none');
       await page.getByText('No listed lock matches the filter').waitFor();
       // Behind a load balancer, a new stream would reach a server that has yet to scan.
@@ -164,7 +164,7 @@ describeWithRedisServer('Until a long first scan ends, the page', () => {
       const { url, locks } = await fixture.server({ imports: [dashboard()], lock: { connection } });
       await Promise.all(Array.from({ length: 300 }, async (_, n) => locks.acquire(`order:${n}`, { ttl: '10m' })));
       const page = await openLocks(browser, `${url}/locks`);
-      await page.getByRole('heading', { name: /^\d+ locks? held · .* \(still looking\)$/ }).waitFor();
+      await page.getByRole('heading', { name: /^At least \d+ locks? held \(still looking\)$/ }).waitFor();
       await page.getByRole('link', { name: 'Processes' }).click();
       expect(await textOf(page.getByRole('cell', { name: 'order:' }))).toMatch(/^≥\d+ order:/);
     });

@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import type { Page } from 'playwright-core';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { dailyTask } from '../support/daily-task.js';
@@ -40,15 +40,20 @@ describeWithRedisServer('While Redis is down, the dashboard page', () => {
     });
 
     test.each([
-      ['lock', '#/lock/order%3A7', 'Release the lock'],
-      ['task', '#/tasks', 'Pause'],
-    ])('says that the outcome of an action on a %s is unknown', async (kind, hash, name) => {
+      ['lock', '#/lock/order%3A7', 'Release the lock', 'forceRelease'],
+      ['task', '#/tasks', 'Pause', 'pauseTask'],
+    ] as const)('says that the outcome of an action on a %s is unknown', async (kind, hash, name, method) => {
       const { redis, locks, url } = await start();
       await locks.acquire('order:7', { ttl: '10m' });
       await locks.runTask(dailyTask(fixture, locks, 'report').name);
       const page = await openLocks(browser, url + hash);
       await page.getByRole('button', { name }).click();
-      redis.pause();
+      // Redis stops responding once the action has begun.
+      const act = locks[method].bind(locks) as (...args: unknown[]) => Promise<never>;
+      jest.spyOn(locks, method).mockImplementation(async (...args: unknown[]) => {
+        redis.pause();
+        return act(...args);
+      });
       try {
         await page.getByRole('dialog').getByRole('button', { name }).click();
         expect(await textOf(page.locator('.outcome', { hasText: /./ }))).toContain(
@@ -58,6 +63,23 @@ describeWithRedisServer('While Redis is down, the dashboard page', () => {
         redis.resume();
       }
       expect(await browser.takeProblems()).toEqual([expect.stringContaining('status of 503')]);
+    });
+
+    test.each([
+      ['#/lock/order%3A7', /^释放/],
+      ['#/tasks', /^暂停/],
+    ])('refuses an action at %s if Redis is already down, and gives the reason in Chinese', async (hash, name) => {
+      const { redis, locks, url } = await start();
+      await locks.acquire('order:7', { ttl: '10m' });
+      await locks.runTask(dailyTask(fixture, locks, 'report').name);
+      const page = await openLocks(browser, url + hash, { locale: 'zh-CN' });
+      await page.getByRole('button', { name }).click();
+      await redis.stop();
+      const banner = await textOf(page.locator('.failure', { hasText: 'ECONNREFUSED' }));
+      expect(banner).toMatch(/^出现问题： 无法列出 Redis 中的锁：连不上 Redis.*。（.*connect ECONNREFUSED [\d.:]+）$/);
+      await page.getByRole('dialog').getByRole('button', { name }).click();
+      expect(await textOf(page.locator('dialog .problem', { hasText: /./ }))).toMatch(/^没有成功：连不上 Redis/);
+      expect(await browser.takeProblems()).toEqual([expect.stringContaining('status of 424')]);
     });
 
     test('stops showing stale data as current, in every view, until Redis is back', async () => {

@@ -113,7 +113,7 @@ describeWithRedis('An operator on call', () => {
       await page.getByRole('heading', { level: 1, name: 'scheduler:poll' }).waitFor();
       await page.getByRole('button', { name: '暂停 poll' }).click();
       await page.getByRole('button', { name: '暂停任务' }).click();
-      const row = await textOf(rowOf(page, 'poll').filter({ hasText: '任务已暂停' }));
+      const row = await textOf(rowOf(page, 'poll').filter({ hasText: '任务已暂停' }).filter({ hasText: '锁仪表盘' }));
       expect(row).toMatch(/每 3600000 毫秒.* 由 \S+ 上的锁仪表盘 于 .*完成，用时/);
     });
 

@@ -194,7 +194,10 @@ describeWithRedis('Tasks in the dashboard', () => {
       await redis.config('SET', 'min-replicas-to-write', 1);
       const { status, json } = await server.post('/locks', body, SAME_ORIGIN);
       await redis.config('SET', 'min-replicas-to-write', 0);
-      expect([status, json]).toEqual([424, { message: expect.stringContaining('NOREPLICAS') }]);
+      expect([status, json]).toEqual([
+        424,
+        expect.objectContaining({ message: expect.stringContaining('NOREPLICAS'), reason: 'refusing' }),
+      ]);
     });
   });
 
@@ -209,7 +212,9 @@ describeWithRedis('Tasks in the dashboard', () => {
       const page = await openStream(server);
       expect((await untilTask(page, ({ runs }) => runs[0]?.ms !== undefined)).runs).toMatchObject([HERE]);
       expect(page.frames[0]?.setup?.keepsTaskRecords).toBe(false);
-      expect(page.frames.flatMap(({ problems = [] }) => problems).filter((each) => /tasks/.test(each))).toEqual([]);
+      expect(page.frames.flatMap(({ problems = [] }) => problems).filter(({ unread }) => unread === 'tasks')).toEqual(
+        [],
+      );
       expect((await worker.post('/locks', { action: 'pause', task: 'report' }, SAME_ORIGIN)).status).toBe(400);
     });
   });

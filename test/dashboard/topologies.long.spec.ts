@@ -1,8 +1,11 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
+import { freePort } from '../../testkit/servers/index.mjs';
 import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.mjs';
 import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
+import { Certificate, describeWithTls } from '../store/redis/topologies/certificate.js';
 import { documentedPermissions, makeUser, refusals } from '../support/acl.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
@@ -80,6 +83,16 @@ describeWithRedisServer('The dashboard shows the locks of other processes, and f
     expect(await refusals([server])).toEqual([]);
   });
 
+  describeWithTls('over TLS', () => {
+    test('with its own certificate authority', async () => {
+      const [certificate, port] = [new Certificate(), await freePort()];
+      fixture.closeLater(() => certificate.remove());
+      await fixture.ownRedis(...certificate.serverArgs(port));
+      const connection = { host: '127.0.0.1', port, tls: { ca: readFileSync(certificate.file) } };
+      expect(await showAndRelease({ connection })).toEqual(SHOWN_AND_RELEASED);
+    });
+  });
+
   test('unless Redis refuses, which the status tells apart from an unknown outcome', async () => {
     const redis = await fixture.ownRedis();
     await makeUser([redis], 'locks', ['~other:*', '&*', '+@all']);
@@ -87,6 +100,9 @@ describeWithRedisServer('The dashboard shows the locks of other processes, and f
     const server = await fixture.server({ lock, imports: [dashboard({ actions: true })] });
     const release = { action: 'release', key: 'order:7' };
     const { status, json } = await server.post('/locks', release, { 'sec-fetch-site': 'same-origin' });
-    expect([status, json]).toEqual([424, { message: expect.stringContaining('lacks a permission') }]);
+    expect([status, json]).toEqual([
+      424,
+      expect.objectContaining({ message: expect.stringContaining('lacks a permission') }),
+    ]);
   });
 });

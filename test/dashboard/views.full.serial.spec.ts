@@ -3,8 +3,10 @@ import { CronTime } from 'cron';
 import type { Locator, Page } from 'playwright-core';
 import type { TaskRecord } from '../../libs/redis-lock/src/client/tasks/data/task-record.js';
 import { Schedule } from '../../libs/redis-lock/src/client/tasks/data/schedule.js';
+import type { Frame } from '../../libs/redis-lock/src/dashboard/frames.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { documentedPermissions, makeUser } from '../support/acl.js';
+import { dailyTask } from '../support/daily-task.js';
 import { rejection } from '../support/outcomes.js';
 import { describeWithRedis, describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
@@ -21,6 +23,16 @@ const HAS_COLOUR = `((chart) => {
   const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
   return data.some((red, at) => at % 4 === 0 && data[at + 3] > 200 && Math.abs(red - data[at + 2]) > 80);
 })`;
+
+/** Records where each label of a y-axis begins on its canvas. */
+const RECORD_LABELS = `{
+  window.leftEdges = new Map();
+  const { fillText } = CanvasRenderingContext2D.prototype;
+  CanvasRenderingContext2D.prototype.fillText = function (label, x, y) {
+    if (this.textAlign === 'right') leftEdges.set(label, x - this.measureText(label).width);
+    fillText.call(this, label, x, y);
+  };
+}`;
 
 describeWithRedis('The dashboard', () => {
   const fixture = NestFixture.use();
@@ -46,6 +58,7 @@ describeWithRedis('The dashboard', () => {
       await waitFor(async () => !(await textOf(row('report'))).endsWith(' 0 0 0'), { what: 'the timeout is counted' });
       expect(await textOf(row('report'))).toMatch(/^report 1 0 .* \/ .* 1 0 0$/);
       expect(await textOf(row('order:<>'))).toMatch(/^order:<> 1 0 .* 0 0 0$/);
+      await table.getByRole('columnheader', { name: 'After waiting' }).waitFor();
       const hot = page.getByRole('table', { name: 'Most waited for' }).getByRole('link');
       expect(await textOf(hot)).toBe('report');
       await untilCount(page.locator('figure canvas'), 4);
@@ -56,6 +69,35 @@ describeWithRedis('The dashboard', () => {
       expect(await picture()).not.toBe(before);
       // This template has a single sample, through which no line can be drawn.
       for (const chart of [1, 2]) expect(await page.evaluate(`${HAS_COLOUR}(${chart})`)).toBe(true);
+    });
+
+    test('has room for every label of an axis in Chinese', async () => {
+      const { url } = await fixture.server({ imports: [dashboard()] });
+      const page = await browser.newPage({ locale: 'zh-CN' });
+      const total = { acquired: 1, handedOver: 0, timedOut: 0, busy: 0, lost: 0, hold: { p50: 1_000, p99: 230_000 } };
+      const points = [{ at: Date.now(), total, templates: {} }];
+      const activity = { every: 3_000, keep: 100, all: true, points, templates: [], hotKeys: [] };
+      const body = `data: ${JSON.stringify({ now: Date.now(), activity } satisfies Frame)}\n\n`;
+      await page.route(/\?stream/, async (route) => route.fulfill({ contentType: 'text/event-stream', body }));
+      await page.addInitScript(RECORD_LABELS);
+      await page.goto(`${url}/locks#/activity`);
+      await waitFor(async () => page.evaluate<boolean>(`leftEdges.has('3分钟 20秒')`), { what: 'the axis is drawn' });
+      expect(await page.evaluate('[...leftEdges].filter(([, left]) => left < 0)')).toEqual([]);
+    });
+
+    test('does not say again that it has paused a task when somebody else does', async () => {
+      const { url, locks } = await fixture.server({ imports: [dashboard({ taskActions: true })] });
+      await locks.runTask(dailyTask(fixture, locks, 'report').name);
+      const page = await openLocks(browser, `${url}/locks#/tasks`);
+      await page.getByRole('button', { name: 'Pause report' }).click();
+      await page.getByRole('button', { name: 'Pause the task' }).click();
+      await page.getByRole('button', { name: 'Resume report' }).waitFor();
+      expect(await textOf(page.locator('.outcome'))).toBe('The task was paused.');
+      await locks.resumeTask('report', { by: 'bob' });
+      await page.getByText('Resumed by bob').waitFor();
+      await locks.pauseTask('report', { by: 'eve' });
+      await page.getByText('by eve').waitFor();
+      expect(await page.locator('.outcome').innerText()).toBe('');
     });
 
     describeWithRedisServer('on a private Redis', () => {
@@ -81,8 +123,8 @@ describeWithRedis('The dashboard', () => {
       await open(page, 'Processes');
       const other = rowOf(page, 'web-2 (pid 411)').filter({ hasText: 'order:7' });
       // Until the first scan ends, the counts are lower bounds.
-      await other.filter({ hasNotText: '≥' }).waitFor();
-      expect(await textOf(other)).toBe('web-2 (pid 411) not reporting 1 order:7 0');
+      await other.filter({ hasNotText: '≥1' }).waitFor();
+      expect(await textOf(other)).toBe('web-2 (pid 411) not reporting 1 order:7 ≥0');
       const here = rowOf(page, HERE).filter({ hasText: 'report' }).filter({ hasText: 'order:7' });
       expect(await textOf(here)).toMatch(/ for \d+s 1 report 1 order:7$/);
       expect(await textOf(here.getByRole('rowheader'))).toMatch(/\) ?\d+\.\d+\.\d+/);

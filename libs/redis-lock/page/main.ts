@@ -6,6 +6,7 @@ import { PageState } from './data/page-state.js';
 import { hrefOfFilter, keyToLookUp, readRoute } from './data/route.js';
 import { initLanguage } from './texts/index.js';
 import { app, title } from './views/app.js';
+import { forgetOutcome, reviewOutcome } from './views/dialog.js';
 import { PlotElement } from './views/plot.js';
 import { initTheme } from './views/theme.js';
 
@@ -20,6 +21,7 @@ let redrawTimer: ReturnType<typeof setTimeout> | undefined;
 
 const connection = new Connection((frame) => {
   if (frame) state.apply(frame);
+  reviewOutcome(state);
   redrawTimer ??= setTimeout(() => requestAnimationFrame(draw), REDRAW_DELAY_MS);
 });
 
@@ -54,8 +56,9 @@ async function lookUpFilter(): Promise<void> {
 }
 
 function navigate(): void {
-  // An open dialog belongs to the previous view.
+  // An open dialog and the outcome of an action belong to the previous view.
   document.querySelector('dialog')?.close();
+  forgetOutcome();
   route = readRoute(location.hash);
   // Otherwise a user who returns to a lock would see its former holder.
   if (state.open?.key !== route.key) state.open = undefined;

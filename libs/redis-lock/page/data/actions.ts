@@ -6,17 +6,25 @@ import {
   type TaskRequest,
   type TaskResponse,
 } from '../../src/dashboard/actions.js';
-import type { LockRow } from '../../src/dashboard/frames.js';
+import type { LockRow, Problem } from '../../src/dashboard/frames.js';
 
 /** A look-up may occupy the browser's last free connection, so it gives up after this long. */
 const FIND_TIMEOUT_MS = 5_000;
 
-/** The server may have taken the action, or may still take it. The message is the reason, if one is known. */
-export class UnknownOutcome extends Error {}
+/** An action has been refused, or has had no clear response. */
+export class ActionError extends Error {
+  /** @param mayTakeEffect whether the server may have taken the action, or may still take it. */
+  constructor(
+    readonly mayTakeEffect: boolean,
+    readonly problem?: Problem,
+  ) {
+    super(problem?.message);
+  }
+}
 
 /**
  * Requests a forced release.
- * @throws UnknownOutcome, or an error with the server's reason if it has refused.
+ * @throws ActionError
  */
 export const release = async (request: ReleaseRequest, signal: AbortSignal): Promise<ReleaseResponse> =>
   post(request, signal);
@@ -41,7 +49,7 @@ const urlOf = (query: string): string => `${location.origin}${location.pathname}
 
 async function post<Result>(request: ReleaseRequest | TaskRequest, signal: AbortSignal): Promise<Result> {
   const noReply = (): never => {
-    throw new UnknownOutcome();
+    throw new ActionError(true);
   };
   const response = await fetch(urlOf(''), {
     method: 'POST',
@@ -51,6 +59,6 @@ async function post<Result>(request: ReleaseRequest | TaskRequest, signal: Abort
   }).catch(noReply);
   if (response.ok) return (await response.json().catch(noReply)) as Result;
   // An error response may come from a proxy, and need not be JSON.
-  const { message = `HTTP ${response.status}` } = (await response.json().catch(() => ({}))) as Partial<ErrorResponse>;
-  throw response.status < 500 ? new Error(message) : new UnknownOutcome(message);
+  const body = (await response.json().catch(() => ({}))) as Partial<ErrorResponse>;
+  throw new ActionError(response.status >= 500, { message: `HTTP ${response.status}`, ...body });
 }

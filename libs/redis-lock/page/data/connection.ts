@@ -1,4 +1,5 @@
 import type { Frame } from '../../src/dashboard/frames.js';
+import { canBeKey } from './route.js';
 import { StreamTurns } from './stream-turns.js';
 
 /**
@@ -40,7 +41,8 @@ export class Connection {
 
   /** Streams all locks, and the details of one of them if there is a key. */
   listen(key: string | undefined): void {
-    const query = key === undefined ? '?stream' : `?stream&lock=${encodeURIComponent(key.toWellFormed())}`;
+    const query =
+      key === undefined || !canBeKey(key) ? '?stream' : `?stream&lock=${encodeURIComponent(key.toWellFormed())}`;
     if (this.#source && query === this.#query) return;
     this.#query = query;
     this.#open();

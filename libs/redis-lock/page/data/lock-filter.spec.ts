@@ -3,8 +3,13 @@ import type { LockRow } from '../../src/dashboard/frames.js';
 import { filterLocks } from './lock-filter.js';
 
 const ROWS = [
-  { key: 'video:1', template: 'video:<>', holders: [{ host: 'web-1', pid: 4110 }] },
-  { key: 'order:411', template: 'order:<>', holders: [{ host: 'web-2', pid: 5150 }] },
+  {
+    key: 'video:1',
+    template: 'video:<>',
+    holders: [{ host: 'web-1', pid: 4110 }],
+    waitingProcesses: [{ host: 'batch', pid: 77 }],
+  },
+  { key: 'order:411', template: 'order:<>', holders: [{ host: 'web-2', pid: 5150 }], waitingProcesses: [] },
 ] as unknown as LockRow[];
 
 test.each([
@@ -14,6 +19,8 @@ test.each([
   ['5150', ['order:411']],
   ['pid 5150', ['order:411']],
   ['WEB-1 (pid 4110)', ['video:1']],
+  ['77', ['video:1']],
+  ['batch', ['video:1']],
   ['web', ['video:1', 'order:411']],
 ])('the filter %j matches part of a host, but only a whole process ID or name', (filter, keys) => {
   const found = filterLocks(ROWS, filter, ({ host, pid }) => `${host} (pid ${pid})`);

@@ -1,5 +1,7 @@
-import type { Holder, LockRow } from '../../src/dashboard/frames.js';
+import type { LockRow } from '../../src/dashboard/frames.js';
 import { fitsTemplate } from '../../src/dashboard/templates.js';
+
+type Process = LockRow['waitingProcesses'][number];
 
 /**
  * The rows that match a filter. A process's ID and displayed name must match as a whole, or `id` or a short number
@@ -8,17 +10,20 @@ import { fitsTemplate } from '../../src/dashboard/templates.js';
 export function filterLocks(
   rows: readonly LockRow[],
   filter: string,
-  nameOf: (holder: Holder) => string,
+  nameOf: (process: Process) => string,
 ): readonly LockRow[] {
   const wanted = filter.trim().toLowerCase();
   if (wanted === '') return rows;
   const contains = (words: string | undefined): boolean => words?.toLowerCase().includes(wanted) ?? false;
-  const isHolder = (holder: Holder): boolean =>
-    contains(holder.host) ||
-    holder.pid?.toString() === wanted.replace(/^pid /, '') ||
-    nameOf(holder).toLowerCase() === wanted;
+  const isWanted = (process: Process): boolean =>
+    contains(process.host) ||
+    process.pid?.toString() === wanted.replace(/^pid /, '') ||
+    nameOf(process).toLowerCase() === wanted;
   return rows.filter(
-    ({ key, template, holders }) =>
-      contains(key) || contains(template) || holders.some(isHolder) || fitsTemplate(key.toLowerCase(), wanted),
+    ({ key, template, holders, waitingProcesses }) =>
+      contains(key) ||
+      contains(template) ||
+      [...holders, ...waitingProcesses].some(isWanted) ||
+      fitsTemplate(key.toLowerCase(), wanted),
   );
 }

@@ -24,6 +24,7 @@ const lock = (key: string, heldMs: number, waiting: number, waitedMs = 0): LockR
   holders: [heldFor(heldMs)],
   held: 1,
   waiting,
+  waitingProcesses: [],
   waitingSince: NOW - waitedMs,
   handedOff: false,
 });

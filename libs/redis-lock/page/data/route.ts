@@ -27,13 +27,16 @@ export function readRoute(hash: string): Route {
 }
 
 /** The longest key, in bytes of UTF-8. */
-const MAX_KEY_BYTES = 1_024;
+export const MAX_KEY_BYTES = 1_024;
+
+/** Whether a text is short enough to be a key. The server isn't asked for others, which may not even fit in a request. */
+export const canBeKey = (text: string): boolean => new TextEncoder().encode(text).length <= MAX_KEY_BYTES;
 
 /** The filter of the locks, if it may be the key of one that isn't listed. */
 export function keyToLookUp({ view, filter }: Route): string | undefined {
   if (view !== 'locks') return undefined;
   const wanted = filter.trim().toWellFormed();
-  return wanted === '' || new TextEncoder().encode(wanted).length > MAX_KEY_BYTES ? undefined : wanted;
+  return wanted !== '' && canBeKey(wanted) ? wanted : undefined;
 }
 
 function decode(text: string): string {

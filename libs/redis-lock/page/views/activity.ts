@@ -7,7 +7,7 @@ import { language, text } from '../texts/index.js';
 import { untrusted, keyLink, placeholder } from './labels-and-links.js';
 import type { Chart, Line } from './plot.js';
 import { theme } from './theme.js';
-import { table, type Column } from './table.js';
+import { cell, table, type Column } from './table.js';
 import type { Ui } from './ui.js';
 
 let template = '';
@@ -84,30 +84,40 @@ function charts(): readonly (readonly [string, Chart])[] {
 }
 
 function templates(rows: readonly TemplateRow[]): TemplateResult {
-  const spread = (values: Percentiles | undefined) => (values ? `${span(values.p50)} / ${span(values.p99)}` : '–');
-  const columns: Column[] = [
-    [text.template],
-    [text.figures.acquired, 'number'],
-    [text.figures.handedOver, 'number wide'],
-    [html`${text.wait}<span class="second">p50 / p99</span>`, 'number spread'],
-    [html`${text.hold}<span class="second">p50 / p99</span>`, 'number spread wide'],
-    [text.figures.timedOut, 'number wide'],
-    [text.figures.busy, 'number wide'],
-    [text.figures.lost, 'number wide'],
+  const figures = [
+    counted('acquired'),
+    counted('handedOver'),
+    timed('wait'),
+    timed('hold'),
+    counted('timedOut'),
+    counted('busy'),
+    counted('lost'),
   ];
+  const columns: Column[] = [[text.template], ...figures.map(({ column }) => column)];
   const line = (row: TemplateRow) =>
-    html`<tr>
-      <th scope="row">${untrusted(row.template)}</th>
-      <td class="number">${count(row.acquired)}</td>
-      <td class="number wide">${count(row.handedOver)}</td>
-      <td class="number">${spread(row.wait)}</td>
-      <td class="number wide">${spread(row.hold)}</td>
-      <td class="number wide">${count(row.timedOut)}</td>
-      <td class="number wide">${count(row.busy)}</td>
-      <td class="number wide">${count(row.lost)}</td>
+    html`<tr role="row">
+      <th scope="row" role="rowheader">${untrusted(row.template)}</th>
+      ${figures.map(({ column: [heading], valueOf }) => cell(heading, valueOf(row), 'number'))}
     </tr>`;
   return html`<h2 id="templates">${text.templates}</h2>
-    ${table('figures', 'templates', columns, rows.map(line))}`;
+    ${table('figures stacked', 'templates', columns, rows.map(line))}`;
+}
+
+/** A column of the table of templates. */
+interface FigureColumn {
+  readonly column: Column;
+  readonly valueOf: (row: Figures) => string;
+}
+
+function counted(name: Exclude<keyof Figures, 'wait' | 'hold'>): FigureColumn {
+  return { column: [text.figures[name], 'number'], valueOf: (row) => count(row[name]) };
+}
+
+function timed(name: 'wait' | 'hold'): FigureColumn {
+  return {
+    column: [html`${text[name]} <span class="second">p50 / p99</span>`, 'number spread'],
+    valueOf: ({ [name]: values }) => (values ? `${span(values.p50)} / ${span(values.p99)}` : '–'),
+  };
 }
 
 function hotKeys(rows: readonly HotKeyRow[]): TemplateResult {

@@ -7,6 +7,7 @@ import { time } from '../texts/format.js';
 import { chooseLanguage, language, LANGUAGES, text } from '../texts/index.js';
 import { activityView } from './activity.js';
 import { dialogView } from './dialog.js';
+import { problemText } from './labels-and-links.js';
 import { lockView } from './lock.js';
 import { locksView } from './locks.js';
 import { processesView } from './processes.js';
@@ -23,7 +24,7 @@ const VIEWS = {
 
 /** The whole page. */
 export function app(ui: Ui): TemplateResult {
-  const { state, connection, route, now, redraw } = ui;
+  const { state, connection, route, redraw } = ui;
   const stale = state.setup && !connection.isLive;
   return html`
     <header>
@@ -41,7 +42,7 @@ export function app(ui: Ui): TemplateResult {
       ${connectionBanner(ui)}
       <div role="status">${state.listing === 'failed' ? nothing : problems(state)}</div>
     </div>
-    ${dialogView(now, redraw)}
+    ${dialogView(ui)}
   `;
 }
 
@@ -95,6 +96,6 @@ function problems({ problems: all, deaf }: PageState): TemplateResult | typeof n
   if (all.length === 0 && !deaf) return nothing;
   return html`<div class="banner">
     <strong>${text.problems}</strong>
-    ${all.map((problem) => html`<p lang="en">${problem}</p>`)} ${deaf ? html`<p>${text.noPubSub}</p>` : nothing}
+    ${all.map((problem) => html`<p>${problemText(problem)}</p>`)} ${deaf ? html`<p>${text.noPubSub}</p>` : nothing}
   </div>`;
 }

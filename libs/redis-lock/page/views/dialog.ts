@@ -1,10 +1,11 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { keyed } from 'lit-html/directives/keyed.js';
-import { printable } from '../../src/shared/printable.js';
-import { UnknownOutcome } from '../data/actions.js';
+import { ActionError } from '../data/actions.js';
+import type { Outdating } from '../data/outdating.js';
 import type { PageState } from '../data/page-state.js';
 import { text } from '../texts/index.js';
-import { untrusted } from './labels-and-links.js';
+import { problemText, untrusted } from './labels-and-links.js';
+import type { Ui } from './ui.js';
 
 /** The target of an action. */
 type Kind = 'lock' | 'task';
@@ -25,15 +26,21 @@ export interface Confirmation {
    * error.
    */
   readonly act: (signal: AbortSignal) => Promise<string>;
-  /** Whether the message of a successful action no longer describes its target. */
-  readonly isOutdated?: (state: PageState) => boolean;
+  /** For how long the message is shown. */
+  readonly lasts: Outdating;
+}
+
+/** The message about the last action. */
+interface Outcome extends Pick<Confirmation, 'kind' | 'name'> {
+  readonly words: string;
+  readonly isOutdated: ReturnType<Outdating>;
 }
 
 let pending: Confirmation | undefined;
 /** Aborts the action that is under way, if there is one. */
 let acting: AbortController | undefined;
 let problem: string | undefined;
-let outcome: (Pick<Confirmation, 'kind' | 'name' | 'isOutdated'> & { readonly words: string }) | undefined;
+let outcome: Outcome | undefined;
 
 const dialog = () => document.querySelector('dialog');
 
@@ -46,23 +53,32 @@ export function openDialog(about: Confirmation, redraw: () => void): void {
   dialog()?.showModal();
 }
 
-/** The outcome of the last action, if it applied to this lock or task and is still true. */
-export function outcomeFor(kind: Kind, name: string, state: PageState): string | undefined {
-  return outcome?.kind === kind && outcome.name === name && !outcome.isOutdated?.(state) ? outcome.words : undefined;
+/** The outcome of the last action, if it applied to this lock or task. */
+export function outcomeFor(kind: Kind, name: string): string | undefined {
+  return outcome?.kind === kind && outcome.name === name ? outcome.words : undefined;
+}
+
+/** Forgets the outcome if it's outdated. Call it for every frame, so that it can't come back with a later change. */
+export function reviewOutcome(state: PageState): void {
+  if (outcome?.isOutdated(state)) forgetOutcome();
+}
+
+export function forgetOutcome(): void {
+  outcome = undefined;
 }
 
 /** The dialog is part of every view, so that no change in the data closes it. */
-export function dialogView(now: number, redraw: () => void): TemplateResult {
+export function dialogView(ui: Ui): TemplateResult {
   // Keyed, so that a selection in one dialog doesn't carry over to the next.
-  const shown = pending ? keyed(pending, content(pending, now, redraw)) : nothing;
+  const shown = pending ? keyed(pending, content(pending, ui)) : nothing;
   return html`<dialog aria-labelledby="question" @close=${() => acting?.abort()}>${shown}</dialog>`;
 }
 
-function content(confirmation: Confirmation, now: number, redraw: () => void): TemplateResult {
+function content(confirmation: Confirmation, ui: Ui): TemplateResult {
   return html`
     <h2 id="question">${confirmation.title}</h2>
     <p class="key">${untrusted(confirmation.name)}</p>
-    ${confirmation.details?.(now)}
+    ${confirmation.details?.(ui.now)}
     <ul>
       ${confirmation.consequences.map((consequence) => html`<li>${consequence}</li>`)}
     </ul>
@@ -73,7 +89,7 @@ function content(confirmation: Confirmation, now: number, redraw: () => void): T
         type="button"
         class="danger"
         ?disabled=${acting !== undefined}
-        @click=${() => void confirm(confirmation, redraw)}
+        @click=${() => void confirm(confirmation, ui)}
       >
         ${acting ? text.dialog.busy : confirmation.confirm}
       </button>
@@ -81,22 +97,24 @@ function content(confirmation: Confirmation, now: number, redraw: () => void): T
   `;
 }
 
-async function confirm(confirmation: Confirmation, redraw: () => void): Promise<void> {
+async function confirm(confirmation: Confirmation, { state, redraw }: Ui): Promise<void> {
   if (acting) return;
-  const { kind, name, act, isOutdated } = confirmation;
+  const { kind, name, act, lasts } = confirmation;
+  const target = { kind, name, isOutdated: lasts(state) };
   acting = new AbortController();
   problem = undefined;
   redraw();
   try {
-    outcome = { kind, name, isOutdated, words: await act(acting.signal) };
+    outcome = { ...target, words: await act(acting.signal) };
   } catch (error) {
+    const failure = error instanceof ActionError ? error : new ActionError(false, { message: String(error) });
+    const reason = failure.problem ? problemText(failure.problem) : '';
     // The dialog closes, so that the user can check the target.
-    if (error instanceof UnknownOutcome) outcome = { kind, name, words: text.dialog.unknown[kind] + reasonOf(error) };
-    else problem = text.dialog.failed(error instanceof Error ? error.message : String(error));
+    if (failure.mayTakeEffect)
+      outcome = { ...target, words: text.dialog.unknown[kind] + (reason && text.dialog.reason(reason)) };
+    else problem = text.dialog.failed(reason);
   }
   acting = undefined;
   if (problem === undefined) dialog()?.close();
   redraw();
 }
-
-const reasonOf = ({ message }: Error): string => message && text.dialog.reason(printable(message));

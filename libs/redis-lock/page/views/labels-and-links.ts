@@ -1,5 +1,6 @@
 import { html, type TemplateResult } from 'lit-html';
 import { DASHBOARD_ON } from '../../src/dashboard/actions.js';
+import type { Problem } from '../../src/dashboard/frames.js';
 import type { LockMember } from '../../src/shared/lock-members.js';
 import { printable } from '../../src/shared/printable.js';
 import { hrefOfLock } from '../data/route.js';
@@ -24,6 +25,11 @@ export const processName = (process: Process): string => processParts(process).j
 /** Who has taken an action, as plain text. */
 export function actorName(by: string): string {
   return printable(by.startsWith(DASHBOARD_ON) ? text.dashboardOn(by.slice(DASHBOARD_ON.length)) : by);
+}
+
+/** What has gone wrong, as plain text. */
+export function problemText(problem: Problem): string {
+  return (problem.unread ? text.unread[problem.unread] : '') + printable(text.problem(problem));
 }
 
 export const keyLink = (key: string): TemplateResult =>

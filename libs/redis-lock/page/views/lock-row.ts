@@ -16,7 +16,7 @@ export function lockRow(row: LockRow, now: number): TemplateResult {
     </th>
     <td role="cell">${waiting(row, trouble, now)}</td>
     <td role="cell">${holder(row, now)}</td>
-    <td role="cell" class="wide">${leaseOf(row, now)}</td>
+    <td role="cell">${leaseOf(row, now)}</td>
     <td role="cell" class="number wide">${row.holders[0]?.token}</td>
     <td role="cell" class="wide">
       ${text.kinds[row.kind]}
@@ -26,11 +26,12 @@ export function lockRow(row: LockRow, now: number): TemplateResult {
 }
 
 function waiting(row: LockRow, trouble: boolean, now: number): TemplateResult {
-  if (row.waiting === 0) return html`<span class="muted">0</span>`;
+  const callers = (row.mayHaveMore ? '≥' : '') + count(row.waiting);
+  if (row.waiting === 0)
+    return html`<span class="muted">${callers}</span>
+      <span class="second">${row.candidates && text.candidates(row.candidates)}</span>`;
   return html`
-    <strong title=${trouble ? text.longWaits : ''}
-      >${trouble ? '⚠ ' : ''}${row.mayHaveMore ? '≥' : ''}${count(row.waiting)}</strong
-    >
+    <strong title=${trouble ? text.longWaits : ''}>${trouble ? '⚠ ' : ''}${callers}</strong>
     <span class="second">${age(waitedFor(row, now))}</span>
   `;
 }

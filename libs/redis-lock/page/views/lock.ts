@@ -1,6 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Holder, LockRow, OpenLock, Waiter } from '../../src/dashboard/frames.js';
 import { heldFor, hasLongWaits } from '../data/long-waits.js';
+import { canBeKey, MAX_KEY_BYTES } from '../data/route.js';
 import { age, count, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { leaseLeft } from './lease.js';
@@ -10,11 +11,14 @@ import { outcomeFor } from './dialog.js';
 import { confirmRelease } from './release-dialog.js';
 import { taskTable } from './tasks.js';
 import { timeline } from './timeline.js';
-import { table, type Column } from './table.js';
+import { cell, table, type Column } from './table.js';
 import type { Ui } from './ui.js';
 
 /** The details of one lock. The view stays when the lock becomes free, since the user may be waiting for that. */
 export function lockView(ui: Ui, key: string): TemplateResult {
+  if (!canBeKey(key))
+    return html`<h1>${text.noSuchLock}</h1>
+      <p class="verdict">${text.keyTooLong(MAX_KEY_BYTES)}</p>`;
   const { state, connection, now } = ui;
   const open = state.open?.key === key ? state.open : undefined;
   // The list's row serves until the details arrive.
@@ -28,7 +32,7 @@ export function lockView(ui: Ui, key: string): TemplateResult {
     <p class="verdict ${row && hasLongWaits(row, now) ? 'trouble' : ''}">
       ${row ? statusText(row, now) : isUnknown ? text.unknownLock : text.loading}
     </p>
-    <p class="outcome" role="status">${outcomeFor('lock', key, state)}</p>
+    <p class="outcome" role="status">${outcomeFor('lock', key)}</p>
     ${row && row.holders.length > 0 ? holders(ui, row) : nothing}
     ${
       task
@@ -56,30 +60,36 @@ function about(row: LockRow): TemplateResult {
 }
 
 function statusText(row: LockRow, now: number): string {
+  const isIdle = row.held === 0 && row.restsUntil === undefined && !row.handedOff;
+  const hasWaitText = row.waiting > 0 || !(isIdle || row.candidates);
+  return [holdText(row, now), hasWaitText && text.waitFor(row), row.candidates && text.standBy(row.candidates)]
+    .filter(Boolean)
+    .join(' ');
+}
+
+function holdText(row: LockRow, now: number): string {
   const [first] = row.holders;
-  if (row.restsUntil !== undefined) return `${text.cooldownLong(time(row.restsUntil))} ${text.waitFor(row)}`;
-  if (row.handedOff) return `${text.handedOffLong} ${text.waitFor(row)}`;
-  if (!first) return row.waiting > 0 ? `${text.free} ${text.waitFor(row)}` : text.free;
-  const held = row.held === 1 ? text.heldBy(processName(first), heldFor(row, now)) : text.heldByMany(row.held);
-  return `${held} ${text.waitFor(row)}`;
+  if (row.restsUntil !== undefined) return text.cooldownLong(time(row.restsUntil));
+  if (row.handedOff) return text.handedOffLong;
+  if (!first) return text.free;
+  return row.held === 1 ? text.heldBy(processName(first), heldFor(row, now)) : text.heldByMany(row.held);
 }
 
 function holders({ state, now, redraw }: Ui, row: LockRow): TemplateResult {
   const { process, heldFor: held, lease, token } = text.columns;
-  const columns: Column[] = [[process], [held], [lease, 'lease'], [token, 'number wide']];
+  const columns: Column[] = [[process], [held], [lease, 'lease'], [token, 'number']];
   if (state.setup?.actions) columns.push([text.columns.action, 'action']);
   const line = (holder: Holder) =>
-    html`<tr>
-      <th scope="row">
+    html`<tr role="row">
+      <th scope="row" role="rowheader">
         <span class="line"><bdi>${processName(holder)}</bdi></span>
         <span class="second">${shareText(holder, row)}</span>
       </th>
-      <td>${age(now - holder.since)}<span class="second">${text.since(time(holder.since))}</span></td>
-      <td class="lease">${leaseLeft(holder, now)}</td>
-      <td class="number wide">${holder.token}</td>
+      ${cell(held, timeSince(holder, now))} ${cell(lease, leaseLeft(holder, now))}
+      ${cell(token, holder.token, 'number')}
       ${
         state.setup?.actions
-          ? html`<td class="action">
+          ? html`<td role="cell" class="action">
               <button
                 type="button"
                 class="danger"
@@ -94,9 +104,13 @@ function holders({ state, now, redraw }: Ui, row: LockRow): TemplateResult {
     </tr>`;
   return html`
     <h2 id="holders">${text.holders}</h2>
-    ${table('members', 'holders', columns, row.holders.map(line))}
+    ${table('members stacked', 'holders', columns, row.holders.map(line))}
     ${row.held > row.holders.length ? html`<p class="muted">${text.firstOnly(row.holders.length)}</p>` : nothing}
   `;
+}
+
+function timeSince({ since }: Holder | Waiter, now: number): TemplateResult {
+  return html`${age(now - since)}<span class="second">${text.since(time(since))}</span>`;
 }
 
 /** Describes a member's mode, its permits, or on how many Redlock servers it's the holder. */
@@ -115,14 +129,20 @@ const MOST_WAITERS = 100;
 /** Describes what a waiter wants, and how many callers it stands for. */
 function waitersOf(waiter: Waiter, open: OpenLock): string {
   const callers = waiter.callers === undefined ? undefined : text.callers(waiter.callers);
-  const parts = [shareText(waiter, open), callers, waiter.member === '' ? text.local : undefined];
+  const parts = [
+    shareText(waiter, open),
+    callers,
+    waiter.isCandidate && text.candidate,
+    waiter.member === '' && text.local,
+    waiter.listening === false && text.notListening,
+  ];
   return parts.filter(Boolean).join(' · ');
 }
 
 function queue({ state, now, redraw }: Ui, open: OpenLock): TemplateResult {
   if (open.waiters.length === 0)
     return html`<h2 id="queue">${text.queue}</h2>
-      ${placeholder(text.noQueue)}`;
+      ${placeholder(open.mayHaveMore ? text.noQueueInRedis : text.noQueue)}`;
   const columns: Column[] = [['#', 'number place'], [text.columns.process], [text.columns.waitingFor]];
   if (state.setup?.actions) columns.push([text.columns.action, 'action']);
   const line = (waiter: Waiter, index: number) =>
@@ -130,12 +150,9 @@ function queue({ state, now, redraw }: Ui, open: OpenLock): TemplateResult {
       <td class="number place">${count(index + 1)}</td>
       <th scope="row">
         <span class="line"><bdi>${processName(waiter)}</bdi></span>
-        <span class="second">
-          ${waitersOf(waiter, open)}
-          ${waiter.listening === false ? html`<span title=${text.pollingLong}>${text.polling}</span>` : nothing}
-        </span>
+        <span class="second">${waitersOf(waiter, open)}</span>
       </th>
-      <td>${age(now - waiter.since)}<span class="second">${text.since(time(waiter.since))}</span></td>
+      <td>${timeSince(waiter, now)}</td>
       ${
         state.setup?.actions
           ? html`<td class="action">

@@ -44,7 +44,7 @@ export function locksView(ui: Ui): TemplateResult {
           <th scope="col" role="columnheader">${text.columns.lock}</th>
           <th scope="col" role="columnheader">${text.columns.waiting}</th>
           <th scope="col" role="columnheader">${text.columns.holder}</th>
-          <th scope="col" role="columnheader" class="wide">${text.columns.lease}</th>
+          <th scope="col" role="columnheader">${text.columns.lease}</th>
           <th scope="col" role="columnheader" class="number wide">${text.columns.token}</th>
           <th scope="col" role="columnheader" class="wide">${text.columns.kind}</th>
         </tr>

@@ -1,6 +1,7 @@
 import { html } from 'lit-html';
 import type { LockMember } from '../../src/shared/lock-members.js';
 import { release } from '../data/actions.js';
+import { untilProcessReturns } from '../data/outdating.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { openDialog } from './dialog.js';
@@ -35,6 +36,7 @@ export function confirmRelease({ key, member, holds }: Target, redraw: () => voi
       consequences: holds ? consequences : words.removeConsequences,
       confirm: holds ? words.confirm : words.removeConfirm,
       act,
+      lasts: untilProcessReturns(key, member, holds ? 'holders' : 'waiters'),
     },
     redraw,
   );

@@ -20,10 +20,9 @@ export function summary({ state, connection, now }: Ui): TemplateResult {
   const [worst, ...others] = findLongWaits(rows, now);
   const failing = [...tasks.values()].filter(isFailing).length;
   const isComplete = listing === 'complete';
-  const totals = text.summary(held, more, { waiting, mayHaveMore });
-  const soFar = rows.length > 0 ? text.foundSoFar(totals) : text.findingLocks;
+  const soFar = held > 0 ? text.foundSoFar(held, waiting) : text.findingLocks;
   return html`
-    <h1>${isComplete ? totals : soFar}</h1>
+    <h1>${isComplete ? text.summary(held, more, { waiting, mayHaveMore }) : soFar}</h1>
     <p class="verdict ${worst || failing > 0 ? 'trouble' : ''}">
       ${worst ? html`<span aria-hidden="true">⚠</span> ${keyLink(worst.key)}${reason(worst, now)}` : failing > 0 || !isComplete ? undefined : text.calm}
       ${others.length > 0 ? text.otherLongWaits(others.length) : undefined}

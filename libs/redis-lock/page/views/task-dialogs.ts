@@ -1,7 +1,7 @@
 import { html, type TemplateResult } from 'lit-html';
 import type { TaskRow } from '../../src/dashboard/frames.js';
-import { controlTask } from '../data/actions.js';
-import type { PageState } from '../data/page-state.js';
+import { ActionError, controlTask } from '../data/actions.js';
+import { untilNextRun, untilPauseChanges } from '../data/outdating.js';
 import { nameOf } from '../data/tasks.js';
 import { roughly, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
@@ -19,12 +19,10 @@ export function runConfirmation(row: TaskRow): Confirmation {
   const options = new Map([[undefined, words.noTick], ...ticks.map((each) => [each, time(each)] as const)]);
   const act = async (signal: AbortSignal): Promise<string> => {
     const { started } = await controlTask({ action: 'run', task, tick }, signal);
-    if (!started) throw new Error(words.busy);
+    if (!started) throw new ActionError(false, { message: words.busy });
     return words.started(processName(started));
   };
   const details = () => choice(words.tick, options, tick, (chosen) => (tick = chosen));
-  // The first new run is this one.
-  const isOutdated = ({ tasks }: PageState): boolean => (tasks.get(row.key)?.runs[1]?.at ?? 0) > (row.runs[0]?.at ?? 0);
   return {
     kind: 'task',
     name: task,
@@ -32,7 +30,7 @@ export function runConfirmation(row: TaskRow): Confirmation {
     consequences,
     confirm,
     act,
-    isOutdated,
+    lasts: untilNextRun(row.key),
     ...(ticks.length > 0 && { details }),
   };
 }
@@ -48,8 +46,16 @@ export function pauseConfirmation(row: TaskRow): Confirmation {
     return words.done;
   };
   const details = () => choice(words.length, options, until, (chosen) => (until = chosen));
-  const isOutdated = ({ tasks }: PageState): boolean => tasks.get(row.key)?.pause === undefined;
-  return { kind: 'task', name: task, title, details, consequences, confirm, act, isOutdated };
+  return {
+    kind: 'task',
+    name: task,
+    title,
+    details,
+    consequences,
+    confirm,
+    act,
+    lasts: untilPauseChanges(row.key, true),
+  };
 }
 
 export function resumeConfirmation(row: TaskRow): Confirmation {
@@ -59,8 +65,7 @@ export function resumeConfirmation(row: TaskRow): Confirmation {
     await controlTask({ action: 'resume', task }, signal);
     return done;
   };
-  const isOutdated = ({ tasks }: PageState): boolean => tasks.get(row.key)?.pause !== undefined;
-  return { kind: 'task', name: task, title, consequences, confirm, act, isOutdated };
+  return { kind: 'task', name: task, title, consequences, confirm, act, lasts: untilPauseChanges(row.key, false) };
 }
 
 function choice<Value>(

@@ -9,6 +9,7 @@ import { age, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { openDialog, outcomeFor } from './dialog.js';
 import { actorName, untrusted, processName } from './labels-and-links.js';
+import { cell } from './table.js';
 import { pauseConfirmation, resumeConfirmation, runConfirmation } from './task-dialogs.js';
 import type { Ui } from './ui.js';
 
@@ -32,14 +33,6 @@ export function taskRow(row: TaskRow, ui: Ui): TemplateResult {
   </tr>`;
 }
 
-/** On a narrow screen, cells are lines with their own labels, and empty ones are left out. */
-function cell(label: string, content: Content): TemplateResult {
-  return html`<td role="cell" class=${content === nothing ? 'empty' : ''}>
-    <span class="label" aria-hidden="true">${label}</span>
-    <div>${content === nothing ? '–' : content}</div>
-  </td>`;
-}
-
 const note = (content: unknown): TemplateResult => html`<span class="second">${content}</span>`;
 
 /** A cron expression has no words, but an interval does. */
@@ -61,7 +54,7 @@ function buttons(row: TaskRow, { state, redraw }: Ui): TemplateResult {
   return html`<div class="action">
       ${button('run')} ${state.setup?.keepsTaskRecords ? button(row.pause ? 'resume' : 'pause') : nothing}
     </div>
-    <p class="outcome" role="status">${outcomeFor('task', name, state)}</p>`;
+    <p class="outcome" role="status">${outcomeFor('task', name)}</p>`;
 }
 
 function next({ pause, resumed, retry, nextTick, health }: TaskRow, now: number): Content {

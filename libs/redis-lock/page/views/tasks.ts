@@ -5,6 +5,7 @@ import { byUrgency, nameOf } from '../data/tasks.js';
 import { text } from '../texts/index.js';
 import { filterBox } from './filter-box.js';
 import { placeholder } from './labels-and-links.js';
+import { table, type Column } from './table.js';
 import { taskRow } from './task-row.js';
 import type { Ui } from './ui.js';
 
@@ -33,20 +34,17 @@ export function tasksView(ui: Ui): TemplateResult {
 /** A table of tasks, which is named by the element with the id `tasks`. */
 export function taskTable(rows: readonly TaskRow[], ui: Ui): TemplateResult {
   const columns = [text.task, text.nextTick, text.lastRun, text.lastSuccess, text.skippedBy, text.earlier];
-  return html`<table class="tasks" role="table" aria-labelledby="tasks">
-    <thead role="rowgroup">
-      <tr role="row">
-        ${columns.map((column) => html`<th scope="col" role="columnheader">${column}</th>`)}
-      </tr>
-    </thead>
-    <tbody role="rowgroup">
-      ${repeat(
-        rows,
-        ({ key }) => key,
-        (row) => taskRow(row, ui),
-      )}
-    </tbody>
-  </table>`;
+  const lines = repeat(
+    rows,
+    ({ key }) => key,
+    (row) => taskRow(row, ui),
+  );
+  return table(
+    'tasks stacked',
+    'tasks',
+    columns.map((heading): Column => [heading]),
+    lines,
+  );
 }
 
 function showMore(ui: Ui): void {

@@ -1,4 +1,5 @@
 /** The actions that the page can request, and their responses. The page imports this file too; see frames.ts. */
+import type { Problem } from './frames.js';
 
 /** The body of a POST that force-releases a lock. */
 export interface ReleaseRequest {
@@ -40,4 +41,4 @@ export const KEY_HEADER = 'x-lock-key';
 export const DASHBOARD_ON = 'the lock dashboard on ';
 
 /** The body of a response other than 200. After a status of 500 or more, the action may still take effect. */
-export type ErrorResponse = { readonly message: string };
+export type ErrorResponse = Problem;

@@ -1,3 +1,5 @@
+// The dashboard's page imports this file too, so it imports nothing.
+
 /**
  * What is wrong with a client's locks. The status is `down` if it's one of these:
  * - `unreachable`: Redis can't be reached, or doesn't reply in time

@@ -80,6 +80,82 @@ describe('a page', () => {
     expect((await shown()).locks.get('order:7')?.waiting).toBe(120);
   });
 
+  test('forgets the callers of processes that have stopped, although no other reports', async () => {
+    await silent().acquire('stock:1');
+    const waiter = silent();
+    const reporter = new Reporter(waiter as never);
+    fixture.queue(waiter, 'stock:1', times(5));
+    await shown();
+    const { page } = open('stock:1');
+    await fixture.pass(1_000);
+    expect([page.locks.get('stock:1')?.waiting, page.open?.waiting]).toEqual([5, 5]);
+    reporter.closed();
+    void waiter.close();
+    await fixture.pass(7_000);
+    expect([page.locks.get('stock:1')?.waiting, page.open?.waiting, page.open?.waiters]).toEqual([0, 0, []]);
+  });
+
+  test.each([
+    ['report', reporting, 2, 2],
+    ["don't report", silent, 2, 2],
+    ['are more than the store names', silent, 110, 100],
+  ])('tells the candidates of an election from callers if they %s', async (_, process, standingBy, candidates) => {
+    for (let n = 0; n <= standingBy; n++) process().elect('leader', { onElected: () => undefined });
+    await shown();
+    const { page } = open('leader');
+    await fixture.pass(1_000);
+    expect(page.locks.get('leader')).toMatchObject({ waiting: 0, candidates });
+    expect(page.open?.waiters.map(({ isCandidate }) => isCandidate)).toEqual(times(candidates).map(() => true));
+  });
+
+  test("counts a caller that waits for an election's lock, also behind a candidate of its process", async () => {
+    const [leader, candidate, caller] = [silent(), reporting(), silent()];
+    for (const client of [leader, candidate]) client.elect('leader', { onElected: () => undefined });
+    await fixture.pass(10);
+    for (const client of [candidate, caller]) fixture.queue(client, 'leader', times(1));
+    expect((await shown()).locks.get('leader')?.waiting).toBe(2);
+  });
+
+  test('knows that a process may wait for more keys than its report has room for', async () => {
+    const client = reporting();
+    for (let n = 0; n < 250; n++) fixture.queue(client, `order:${n}`, times(2, { reentrant: false }));
+    const { locks, processes } = await shown();
+    const rows = [...locks.values()];
+    expect(rows.filter(({ waiting, mayHaveMore }) => waiting === 1 && !mayHaveMore)).toHaveLength(200);
+    expect(rows.filter(({ waiting, mayHaveMore }) => waiting === 0 && mayHaveMore)).toHaveLength(50);
+    expect(processes).toMatchObject([{ waits: 200, mayWaitForMore: true }]);
+  });
+
+  test("names the processes that wait for a lock, in the store's queue or behind their own holder", async () => {
+    const [own, other] = [reporting(), silent()];
+    fixture.queue(own, 'order:7', times(2, { reentrant: false }));
+    for (const key of ['order:8', 'order:9']) await own.acquire(key);
+    fixture.queue(other, 'order:8', times(1));
+    const { locks } = await shown();
+    const pids = ['order:7', 'order:8', 'order:9'].map((key) => locks.get(key)?.waitingProcesses.map(({ pid }) => pid));
+    expect(pids).toEqual([[process.pid], [process.pid], []]);
+  });
+
+  test.each([0, 140_000])('has a hot key for 5 minutes, if its process was up for %i ms before', async (upMs) => {
+    const client = reporting();
+    await fixture.pass(upMs);
+    await client.acquire('order:7', { ttl: '1h' });
+    fixture.queue(client, 'order:7', [{ wait: 5, reentrant: false }]);
+    await fixture.pass(287_000);
+    const page = await shown();
+    expect(page.activity?.hotKeys).toMatchObject([{ key: 'order:7', waits: 1 }]);
+    await fixture.pass(19_000);
+    expect(page.activity?.hotKeys).toEqual([]);
+  });
+
+  test('learns that its lock has never been readable', async () => {
+    jest.spyOn(fixture.store.admin, 'describe').mockRejectedValue(new TypeError('It is not a lock'));
+    await shown();
+    const { page } = open('order:7');
+    await fixture.pass(1_000);
+    expect(page.open).toMatchObject({ key: 'order:7', isStale: true });
+  });
+
   test('lists every lock with waiters among 1,500, and counts all of them for their process', async () => {
     const [holder, waiter] = [silent(), silent()];
     const keys = Array.from({ length: 1_500 }, (_, n) => `order:${n}`);

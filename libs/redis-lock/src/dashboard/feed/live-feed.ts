@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import { isLocked, type LockDetails } from '../../client/inspecting/lock-details.js';
 import type { LockClient } from '../../client/lock-client.js';
 import { runInBackground } from '../../shared/async-context.js';
-import type { Frame, LockRow } from '../frames.js';
+import type { Frame, LockRow, Problem } from '../frames.js';
 import { mergeHotKeys } from '../reporting/hot-key-log.js';
 import type { Reporter } from '../reporting/reporter.js';
 import { ActivityTotals } from './activity-totals.js';
@@ -176,7 +176,7 @@ export class LiveFeed {
     return toLockRow(lock, {
       templates: this.activity.templates.map(({ template }) => template),
       waits: this.collector.waits.get(lock.key),
-      isReporting: (process) => this.collector.isReporting(process),
+      reportOf: (process) => this.collector.reportOf(process),
       before,
     });
   }
@@ -198,11 +198,9 @@ export class LiveFeed {
     };
   }
 
-  private problems(): string[] {
+  private problems(): readonly Problem[] {
     const { lockPoller, tasks, client } = this;
-    if (lockPoller.listing === 'failed') return [`Could not list the locks in Redis: ${lockPoller.error}`];
-    const { health } = coreOf(client).engine;
-    const problems = health.problems().map(({ message }) => message);
-    return tasks.error ? [...problems, `Could not read the tasks in Redis: ${tasks.error}`] : problems;
+    if (lockPoller.problem) return [lockPoller.problem];
+    return [...coreOf(client).engine.health.problems(), ...(tasks.problem ? [tasks.problem] : [])];
   }
 }

@@ -3,10 +3,10 @@ import type { LockClient } from '../../client/lock-client.js';
 import { requireAdmin } from '../../client/inspecting/require-admin.js';
 import { isLocked, toLockDetails, type LockDetails } from '../../client/inspecting/lock-details.js';
 import { isTaskBookkeeping } from '../../client/tasks/data/task-keys.js';
-import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
 import type { ListReply } from '../../store/lock-store.js';
-import type { Listing, LockRow } from '../frames.js';
+import type { Listing, LockRow, Problem } from '../frames.js';
+import { problemOf } from './problems.js';
 import { keepLocks, setMembers, type SeenProcesses } from './process-rows.js';
 import { coreOf } from '../../client/core-of.js';
 
@@ -50,8 +50,8 @@ export class LockPoller {
   hasScanned = false;
   /** Whether some locks have no row. */
   more = false;
-  /** Why the listing has failed. */
-  error: string | undefined;
+  /** Why the last page has failed, if it has. */
+  problem: Problem | undefined;
   private isComplete = false;
   /** How often in a row a page has failed. */
   private failures = 0;
@@ -82,6 +82,7 @@ export class LockPoller {
     this.hasScanned = false;
     this.cursor = undefined;
     this.failures = 0;
+    this.problem = undefined;
     this.forget();
   }
 
@@ -102,7 +103,7 @@ export class LockPoller {
       } catch (error) {
         if (signal.aborted) return;
         if (++this.failures >= MAX_FAILURES) this.cursor = undefined;
-        this.error = error instanceof LockUnavailableError ? error.what : String(error);
+        this.problem = { ...problemOf(error), unread: 'locks' };
       }
       await time.pause(restMs, undefined, { signal, ref: false }).catch(() => undefined);
     }
@@ -118,6 +119,7 @@ export class LockPoller {
       if (signal.aborted) return;
       if (this.failures >= MAX_FAILURES) this.forget();
       this.failures = 0;
+      this.problem = undefined;
       this.cursor = page.cursor;
       this.hasScanned = true;
       this.record(page.locks.filter(({ key }) => !isTaskBookkeeping(key)).map(toLockDetails));

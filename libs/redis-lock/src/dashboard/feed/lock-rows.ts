@@ -1,9 +1,10 @@
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import { stripKeyValues } from '../../shared/key-label.js';
-import type { LockHolding, LockWaiter } from '../../shared/lock-members.js';
-import { clientOf } from '../../store/layout.js';
-import type { Holder, LockRow } from '../frames.js';
-import type { Waits } from '../reporting/messages.js';
+import type { LockHolding } from '../../shared/lock-members.js';
+import { processOf } from '../../shared/process-name.js';
+import { clientOf, isCandidateMember } from '../../store/layout.js';
+import type { Holder, LockRow, Waiter } from '../frames.js';
+import { hasAllWaits, type Report, type Waits } from '../reporting/messages.js';
 import { closestTemplate } from '../templates.js';
 
 /** How many holders a row names in any case. */
@@ -18,7 +19,7 @@ interface RowContext {
   readonly templates: readonly string[];
   /** The callers that wait for the lock, by process, as far as it's reported. */
   readonly waits: ReadonlyMap<string, Waits> | undefined;
-  readonly isReporting: (process: string) => boolean;
+  readonly reportOf: (process: string) => Report | undefined;
   /** The lock's previous row. */
   readonly before: LockRow | undefined;
 }
@@ -37,15 +38,33 @@ export function toLockRow(lock: LockDetails, context: RowContext): LockRow {
     holders: namedHolders(holders).map((holder) => toHolder(holder, earlier.get(holder.member))),
     held: holders.length,
     ...(kind === 'semaphore' && { permits: { taken, all: permits } }),
-    ...countCallers(lock, context),
+    ...describeWaits(lock, context),
     ...(restsUntil !== undefined && { restsUntil }),
     handedOff,
   };
 }
 
+/** The members in the store's queue, then the reported callers that it doesn't name, such as those behind a local holder. */
+export function toWaiters({ waiters }: LockDetails, waits: RowContext['waits']): Waiter[] {
+  const byProcess = Map.groupBy(waiters, ({ member }) => clientOf(member));
+  const queued = waiters.map((waiter): Waiter => {
+    const id = clientOf(waiter.member);
+    const callers = waits?.get(id)?.callers;
+    // A member's name tells only for whom it was made. Its process knows whom it stands for now.
+    if (callers === undefined ? isCandidateMember(waiter.member) : callers === 0)
+      return { ...waiter, isCandidate: true };
+    return { ...waiter, ...(callers && byProcess.get(id)?.length === 1 && { callers }) };
+  });
+  const others = [...(waits ?? [])].filter(([id, { callers }]) => callers > 0 && !byProcess.has(id));
+  const local = others.map(([id, { callers, since }]): Waiter => {
+    return { member: '', ...processOf(`${id}#0`), since, mode: 'lock', callers };
+  });
+  return [...queued, ...local];
+}
+
 /** A waiter that isn't subscribed has died in the queue. */
-export function liveWaiters({ waiters }: LockDetails): LockWaiter[] {
-  return waiters.filter(({ listening }) => listening !== false);
+export function isLive({ listening }: Waiter): boolean {
+  return listening !== false;
 }
 
 /** Every process is among them, so that the page's filter finds all of its locks. */
@@ -58,19 +77,31 @@ function namedHolders(holders: readonly LockHolding[]): LockHolding[] {
  * Only its own process knows how many callers a waiter stands for, and how many wait behind a holder. Without a report,
  * a waiter counts as one caller.
  */
-function countCallers(
+function describeWaits(
   lock: LockDetails,
-  { waits, isReporting }: RowContext,
-): Pick<LockRow, 'waiting' | 'mayHaveMore' | 'waitingSince'> {
+  { waits, reportOf }: RowContext,
+): Pick<LockRow, 'waiting' | 'mayHaveMore' | 'waitingSince' | 'candidates' | 'waitingProcesses'> {
+  const isReported = ({ member }: { member: string }): boolean => waits?.has(clientOf(member)) ?? false;
+  const waiters = toWaiters(lock, waits).filter((waiter) => isLive(waiter) || isReported(waiter));
+  const candidates = waiters.filter(({ isCandidate }) => isCandidate).length;
   const reported = [...(waits?.values() ?? [])].filter(({ callers }) => callers > 0);
-  const others = liveWaiters(lock).filter(({ member }) => !waits?.has(clientOf(member)));
+  const others = waiters.filter((waiter) => waiter.member !== '' && !waiter.isCandidate && !isReported(waiter));
   const callers = reported.reduce((sum, each) => sum + each.callers, 0);
-  // The store names only the first waiters. The rest may be the reported callers.
+  // The store names only the first waiters. The rest may be the reported callers, or further candidates.
   const unnamed = lock.waiting - lock.waiters.length;
-  const waiting = others.length + Math.max(callers, unnamed);
-  const mayHaveMore = others.length + unnamed > 0 || lock.holders.some(({ member }) => !isReporting(clientOf(member)));
+  const waiting = others.length + Math.max(callers, candidates > 0 ? 0 : unnamed);
+  const mayHaveMore =
+    others.length + unnamed > 0 ||
+    lock.holders.some((holder) => !isReported(holder) && !hasAllWaits(reportOf(clientOf(holder.member))));
   const since = Math.min(...[...reported, ...others].map((each) => each.since));
-  return { waiting, ...(mayHaveMore && { mayHaveMore }), ...(Number.isFinite(since) && { waitingSince: since }) };
+  const processes = new Map(waiters.map(({ host, pid }) => [`${host} ${pid}`, { host, pid }]));
+  return {
+    waiting,
+    waitingProcesses: [...processes.values()],
+    ...(mayHaveMore && { mayHaveMore }),
+    ...(Number.isFinite(since) && { waitingSince: since }),
+    ...(candidates > 0 && { candidates }),
+  };
 }
 
 export function toHolder({ remainingMs, ...holding }: LockHolding, before?: Holder): Holder {

@@ -1,10 +1,8 @@
 import type { LockClient } from '../../client/lock-client.js';
-import type { LockDetails } from '../../client/inspecting/lock-details.js';
-import { processOf } from '../../shared/process-name.js';
-import { clientOf } from '../../store/layout.js';
-import type { LockEvent, LockRow, OpenLock, Waiter } from '../frames.js';
+import { toLockDetails, type LockDetails } from '../../client/inspecting/lock-details.js';
+import type { LockEvent, LockRow, OpenLock } from '../frames.js';
 import type { Waits } from '../reporting/messages.js';
-import { toHolder } from './lock-rows.js';
+import { toHolder, toWaiters } from './lock-rows.js';
 
 export interface OpenLocksDeps {
   readonly client: LockClient;
@@ -17,8 +15,7 @@ export interface OpenLocksDeps {
 /** Tracks the locks whose details a page shows, and refreshes one of them at a time. */
 export class OpenLocks {
   private readonly viewers = new Map<string, number>();
-  /** A lock is undefined if every attempt to read it has failed. */
-  private readonly byKey = new Map<string, OpenLock | undefined>();
+  private readonly byKey = new Map<string, OpenLock>();
 
   constructor(private readonly deps: OpenLocksDeps) {}
 
@@ -52,33 +49,29 @@ export class OpenLocks {
     this.viewers.set(next, count);
     const lock = await this.deps.client.inspect(next).catch(() => undefined);
     const before = this.byKey.get(next);
-    const open = lock ? this.toOpenLock(lock, before) : before && { ...before, isStale: true };
+    const open = lock ? this.toOpenLock(lock, before) : { ...(before ?? this.blankLock(next)), isStale: true };
     if (this.viewers.has(next)) this.byKey.set(next, open);
   }
 
-  /** The members in the Redis queue, then the callers that wait behind a holder in their own process. */
-  private waitersOf(key: string, queued: LockDetails['waiters']): Waiter[] {
-    const reported = this.deps.waitsOf(key) ?? new Map<string, Waits>();
-    const ids = queued.map(({ member }) => clientOf(member));
-    const isAlone = (id: string): boolean => ids.indexOf(id) === ids.lastIndexOf(id);
-    const inRedis = queued.map((waiter, index) => {
-      const callers = isAlone(ids[index] ?? '') ? reported.get(ids[index] ?? '')?.callers : undefined;
-      return { ...waiter, ...(callers && { callers }) };
+  private blankLock(key: string): OpenLock {
+    const lock = toLockDetails({
+      key,
+      holders: [],
+      waiters: [],
+      queued: 0,
+      limit: undefined,
+      restMs: undefined,
+      handedOff: false,
     });
-    const others = [...reported].filter(([id, { callers }]) => callers > 0 && !ids.includes(id));
-    const local = others.map(([id, { callers, since }]): Waiter => {
-      return { member: '', ...processOf(`${id}#0`), since, mode: 'lock', callers };
-    });
-    return [...inRedis, ...local];
+    return this.toOpenLock(lock, undefined);
   }
 
   private toOpenLock(lock: LockDetails, before: OpenLock | undefined): OpenLock {
-    const { holders, waiters } = lock;
     const earlier = new Map(before?.holders.map((holder) => [holder.member, holder]));
     return {
       ...this.deps.rowOf(lock, before),
-      holders: holders.map((holder) => toHolder(holder, earlier.get(holder.member))),
-      waiters: this.waitersOf(lock.key, waiters),
+      holders: lock.holders.map((holder) => toHolder(holder, earlier.get(holder.member))),
+      waiters: toWaiters(lock, this.deps.waitsOf(lock.key)),
       events: [],
     };
   }

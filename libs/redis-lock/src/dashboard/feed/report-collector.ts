@@ -121,16 +121,19 @@ export class ReportCollector {
     if (this.reportLocally) this.addReport(this.reportLocally(request));
     this.peers?.say(BROADCAST_CHANNEL, JSON.stringify(request)).catch(() => undefined);
     for (const [id, { at }] of this.byProcess) if (Date.now() - at > POINT_MS * POINTS) this.byProcess.delete(id);
+    // Reports expire even if no other arrives.
+    this.waits = groupWaitsByKey(this.reports);
   }
 
   /** The latest report of each live process. */
   get reports(): Report[] {
-    return [...this.byProcess.values()].map(({ report }) => report).filter(({ id }) => this.isReporting(id));
+    return [...this.byProcess.keys()].flatMap((id) => this.reportOf(id) ?? []);
   }
 
-  /** Whether a process is live and reports, so that all of its callers are known. */
-  isReporting(id: string): boolean {
-    return Date.now() - (this.byProcess.get(id)?.at ?? -Infinity) < this.expiryMs;
+  /** The latest report of a process, if it's live. */
+  reportOf(id: string): Report | undefined {
+    const entry = this.byProcess.get(id);
+    return entry && Date.now() - entry.at < this.expiryMs ? entry.report : undefined;
   }
 
   /** Every process's point that starts at this time, including processes that are gone. */

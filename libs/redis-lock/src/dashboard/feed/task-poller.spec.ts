@@ -102,9 +102,9 @@ describe('TaskPoller', () => {
     const { store, watch, keepOpen } = setUp(1);
     store.isDown = true;
     await keepOpen(1);
-    expect([watch.error, watch.isLoading]).toEqual(['Error: down', true]);
+    expect([watch.problem?.message, watch.isLoading]).toEqual(['Error: down', true]);
     store.isDown = false;
     await keepOpen(2);
-    expect([watch.error, watch.rows.size]).toEqual([undefined, 1]);
+    expect([watch.problem, watch.rows.size]).toEqual([undefined, 1]);
   });
 });

@@ -1,8 +1,9 @@
 import { isRunning } from '../../client/tasks/data/task-record.js';
 import { TASK_PREFIX, taskKey } from '../../client/tasks/data/task-keys.js';
-import { LockArgumentError, LockUnavailableError } from '../../shared/lock.errors.js';
+import { LockArgumentError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
-import type { TaskRow } from '../frames.js';
+import type { Problem, TaskRow } from '../frames.js';
+import { problemOf } from './problems.js';
 import { toTaskRow } from './task-rows.js';
 import { TaskControl } from '../../client/tasks/control/task-control.js';
 
@@ -36,7 +37,7 @@ export class TaskPoller {
   /** By key. */
   readonly rows = new Map<string, TaskRow>();
   /** The error of the last round, if it failed. */
-  error: string | undefined;
+  problem: Problem | undefined;
   /** When each task was last read, by key and on the wall clock. The one that has waited longest is first. */
   private readonly readAt = new Map<string, number>();
   private hasRead = false;
@@ -62,9 +63,9 @@ export class TaskPoller {
     this.isReading = true;
     try {
       await this.round();
-      this.error = undefined;
+      this.problem = undefined;
     } catch (error) {
-      this.error = error instanceof LockUnavailableError ? error.what : String(error);
+      this.problem = { ...problemOf(error), unread: 'tasks' };
     } finally {
       this.roundAt = time.now() + ROUND.everyMs * this.deps.servers();
       this.isReading = false;
