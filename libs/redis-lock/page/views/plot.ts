@@ -75,7 +75,8 @@ export class PlotElement extends HTMLElement {
         width: this.clientWidth,
         height: HEIGHT,
         ms: 1,
-        padding: [10, 10, 0, 0],
+        // The right side has room for half of a label of the time axis.
+        padding: [10, 30, 0, 0],
         cursor: { y: false, drag: { x: false, y: false } },
         scales: { x: { time: true }, y: { range: (_, __, most) => [0, Math.max(most * 1.1, minTop)] } },
         axes: [
