@@ -80,7 +80,7 @@ export class PlotElement extends HTMLElement {
         cursor: { y: false, drag: { x: false, y: false } },
         scales: { x: { time: true }, y: { range: (_, __, most) => [0, Math.max(most * 1.1, minTop)] } },
         axes: [
-          { ...axis, size: 30, space: 90, values: (_, ticks) => ticks.map(time) },
+          { ...axis, size: 30, space: 70, values: (_, ticks) => ticks.map(time) },
           { ...axis, size: widthOfLabels, values: (_, ticks) => ticks.map(format) },
         ],
         series: [
