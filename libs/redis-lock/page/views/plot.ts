@@ -27,6 +27,12 @@ export interface PlotData {
 
 const HEIGHT = 170;
 
+/** The font of the axes. */
+const FONT = '12px system-ui, sans-serif';
+
+/** The y-axis is at least this wide, so that most plots line up. Its labels leave the margin free. */
+const Y_AXIS = { minWidth: 62, margin: 10 };
+
 /** Plots figures over time. It's a custom element, so that the canvas is created and destroyed with its DOM node. */
 export class PlotElement extends HTMLElement {
   chart!: Chart;
@@ -57,19 +63,25 @@ export class PlotElement extends HTMLElement {
     this.#plot?.destroy();
     if (!this.isConnected || !this.#data) return;
     const color = (name: string) => resolve(this, name);
-    const axis = { stroke: color('muted'), grid: { stroke: color('line'), width: 1 }, ticks: { show: false } };
+    const axis = {
+      font: FONT,
+      stroke: color('muted'),
+      grid: { stroke: color('line'), width: 1 },
+      ticks: { show: false },
+    };
     const { lines, format, minTop } = this.chart;
     this.#plot = new uPlot(
       {
         width: this.clientWidth,
         height: HEIGHT,
         ms: 1,
-        padding: [10, 10, 0, 0],
+        // The right side has room for half of a label of the time axis.
+        padding: [10, 30, 0, 0],
         cursor: { y: false, drag: { x: false, y: false } },
         scales: { x: { time: true }, y: { range: (_, __, most) => [0, Math.max(most * 1.1, minTop)] } },
         axes: [
-          { ...axis, size: 30, space: 90, values: (_, ticks) => ticks.map(time) },
-          { ...axis, size: 62, values: (_, ticks) => ticks.map(format) },
+          { ...axis, size: 30, space: 70, values: (_, ticks) => ticks.map(time) },
+          { ...axis, size: widthOfLabels, values: (_, ticks) => ticks.map(format) },
         ],
         series: [
           { label: text.time, value: (_, at) => (at === null ? '' : time(at)) },
@@ -101,6 +113,15 @@ export class PlotElement extends HTMLElement {
     });
     showLatest(plot);
   }
+}
+
+/** The length of a label depends on its value and its language. There are none before the first layout. */
+function widthOfLabels({ ctx }: uPlot, labels: readonly string[] | null): number {
+  ctx.save();
+  ctx.font = FONT;
+  const widths = (labels ?? []).map((label) => Math.ceil(ctx.measureText(label).width) + Y_AXIS.margin);
+  ctx.restore();
+  return Math.max(Y_AXIS.minWidth, ...widths);
 }
 
 /** A line needs two samples, so one without a neighbour is drawn as a dot. */
