@@ -14,7 +14,6 @@ test('A lease that the thread finds gone has ended, unless its own result may ha
   const lease = Lease.ofReply('order', 'm#1', at(0), { token: 1, remainingMs: 1_000 }, at(0));
   lease.standbyLease = { isGone: true, until: undefined, set: () => undefined, end: () => undefined };
   expect(lease.remainingAt(at(600))).toBe(0);
-  lease.finish = 'uncertain';
-  lease.finishSentAt = at(20_000);
+  lease.finish = { state: 'uncertain', sentAt: at(20_000) };
   expect([23_000, 31_000].map((ms) => lease.remainingAt(at(ms)))).toEqual([8_000, 0]);
 });
