@@ -194,6 +194,15 @@ export class Refused {
   @LockedHandler('pay:<params.id>', { when: () => true })
   async handleWhen(): Promise<void> {}
 
+  // The decorator's own line must have no error, such as one about onBusy.
+  @Locked('all', {
+    // @ts-expect-error this is no duration
+    wait: '2 sec',
+  })
+  async mistyped(): Promise<number> {
+    return 1;
+  }
+
   // @ts-expect-error these options may contain onBusy: 'skip'
   @Locked('all', anyOptions)
   async skipsPerhaps(): Promise<number> {
