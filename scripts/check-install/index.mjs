@@ -12,7 +12,17 @@ try {
   await npm(['pack', '--pack-destination', app]);
   const tarballs = readdirSync(app).map((name) => join(app, name));
   writeFileSync(join(app, 'package.json'), '{ "name": "app", "private": true }\n');
-  await npm(['install', '--prefix', app, '--prefer-offline', '--no-audit', '--no-fund', ...tarballs]);
+  // This flag turns npm's warning about install scripts into an error.
+  await npm([
+    'install',
+    '--prefix',
+    app,
+    '--prefer-offline',
+    '--no-audit',
+    '--no-fund',
+    '--strict-allow-scripts',
+    ...tarballs,
+  ]);
   copyFileSync(new URL('take-lock.mjs', import.meta.url), join(app, 'take-lock.mjs'));
   for (const loader of ['import', 'require']) {
     process.stdout.write(await run(process.execPath, ['take-lock.mjs', loader], { cwd: app }));

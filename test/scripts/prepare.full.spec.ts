@@ -1,10 +1,13 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+
+const { prepack, postprepare } = createRequire(import.meta.url)('../../package.json').scripts;
 
 /** The layout of this repository, with a build that only needs its tool to be installed. */
 const FILES = {
@@ -12,7 +15,7 @@ const FILES = {
     name: 'library',
     version: '1.0.0',
     workspaces: ['app'],
-    scripts: { prepare: 'node scripts/setup/prepare.mjs', 'build:lib': 'cp -RL node_modules/typescript-7/. dist' },
+    scripts: { prepack, postprepare, 'build:lib': 'cp -RL node_modules/typescript-7/. dist' },
     devDependencies: { rolldown: 'file:tool', 'typescript-7': 'file:tool' },
   },
   'app/package.json': { name: 'app', dependencies: { library: 'file:..' } },
@@ -36,9 +39,9 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true, force: true }));
 
-async function npm(command: string, mode: string, folder = cwd): Promise<void> {
+async function npm(command: string, mode: string): Promise<void> {
   const env = { PATH: process.env['PATH'], HOME: cwd, NODE_ENV: mode, npm_config_offline: 'true' };
-  await promisify(execFile)('npm', [...command.split(' '), '--no-update-notifier'], { cwd: folder, env });
+  await promisify(execFile)('npm', [...command.split(' '), '--no-update-notifier'], { cwd, env });
 }
 
 test.each([
@@ -66,22 +69,6 @@ describe('In a clone that has built another commit, with fewer build tools', () 
     await npm('pack', 'development');
     expect(existsSync(join(cwd, 'dist/package.json'))).toBe(true);
   }, 120_000);
-
-  test.each([
-    ['install ..', 'node_modules'],
-    ['install .. --global --prefix=.', 'lib/node_modules'],
-    ['install .. --location=global --prefix=.', 'lib/node_modules'],
-  ])(
-    'npm %s in another folder gets a new build',
-    async (command, target) => {
-      const shop = join(cwd, 'shop');
-      await mkdir(shop);
-      await writeFile(join(shop, 'package.json'), '{}');
-      await npm(command, 'development', shop);
-      expect(existsSync(join(shop, target, 'library/dist/package.json'))).toBe(true);
-    },
-    120_000,
-  );
 
   test.each([
     ['install --omit=dev', 'development'],
