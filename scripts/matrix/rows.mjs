@@ -26,7 +26,7 @@ const nest = (nest, cli) => ({
   'class-transformer': '0.5.1',
   ...common,
 });
-const nest11 = { ...nest('11.2.16', '11.0.13'), typescript: '5.9.3' };
+const nest11 = { ...nest('11.2.16', '11.0.24'), typescript: '5.9.3' };
 const core12 = { '@nestjs/common': '12.9.0', '@nestjs/core': '12.9.0' };
 const nest12 = { ...nest(core12['@nestjs/core'], '12.1.0'), typescript: '6.0.3' };
 // The manual advises version 6 for Nest 11. Only the row `oldest` keeps version 5, which is also supported.
@@ -36,10 +36,10 @@ const schedule12 = { '@nestjs/schedule': '12.0.5' };
 const oldestNest = oldestPeers['@nestjs/core'] ?? '';
 const terminus11 = { '@nestjs/terminus': '11.1.1' };
 const terminus12 = { '@nestjs/terminus': '12.2.1' };
-const config4 = { '@nestjs/config': '4.0.2' };
+const config4 = { '@nestjs/config': '4.0.4' };
 const config12 = { '@nestjs/config': '12.1.2' };
-const jest = { jest: '30.5.2', 'ts-jest': '29.4.15', '@types/jest': '30.0.0' };
-const vitest = { vitest: '4.1.12', vite: '8.0.0' };
+const jest = { jest: '30.5.2', 'ts-jest': '29.4.16', '@types/jest': '30.0.1' };
+const vitest = { vitest: '5.1.2', vite: '8.4.6' };
 
 /**
  * Apps like those from `nest new`. `bare`: has no optional peers. `oldest`: also uses TypeORM and the
@@ -58,7 +58,7 @@ export const appRows = [
       typescript: `~${oldestTypescript}.0`,
       ...schedule5,
       ...jest,
-      'sql.js': '1.13.0',
+      'sql.js': '1.17.0',
       ...oldestPeers,
     },
   },
@@ -143,14 +143,14 @@ export const scriptRows = [
     reduced: IS_FULL_RUN,
     packages: { ...compiler, typeorm: '1.1.4', bullmq: '6.9.14' },
   },
-  { name: 'script-pnpm', what: 'No Nest, from git with pnpm', git: true, pnpm: '10.34.10', packages: compiler },
+  { name: 'script-pnpm', what: 'No Nest, from git with pnpm', git: true, pnpm: '12.31.0', packages: compiler },
   { name: 'script', what: 'No Nest, from the tarball', reduced: true, packages: compiler },
 ];
 
 export const typesRows = [
   { name: 'types-5.9', what: 'TypeScript 5.9: nodenext, bundler', typescript: '5.9.3' },
   { name: 'types-6.0', what: 'TypeScript 6.0: nodenext, bundler', typescript: '6.0.3' },
-  { name: 'types-7.0', what: 'TypeScript 7.0: nodenext, bundler', typescript: '7.0.2', reduced: IS_FULL_RUN },
+  { name: 'types-7.1', what: 'TypeScript 7.1: nodenext, bundler', typescript: '7.1.2', reduced: IS_FULL_RUN },
 ];
 
 const grpc = { '@grpc/grpc-js': '1.14.7', '@grpc/proto-loader': '0.8.1' };
@@ -163,7 +163,7 @@ export const checksRow = {
   what: `Locks at the entry points of Nest ${nest11['@nestjs/core']}`,
   packages: {
     ...ofNest11('common', 'core', 'microservices', 'platform-express'),
-    '@nestjs/event-emitter': '3.0.1',
+    '@nestjs/event-emitter': '3.1.0',
     ...grpc,
     ...compiler,
     ...common,
@@ -178,7 +178,7 @@ export const transportsRow = {
   packages: {
     ...ofNest11('common', 'core', 'microservices', 'websockets', 'platform-express', 'platform-socket.io'),
     // It has fewer releases.
-    '@nestjs/platform-ws': '11.2.6',
+    '@nestjs/platform-ws': '11.2.8',
     'socket.io-client': '4.8.4',
     ws: '8.23.4',
     ...grpc,
@@ -229,17 +229,17 @@ export const tracingRow = {
     '@nestjs/common': nest11['@nestjs/common'],
     '@nestjs/core': nest11['@nestjs/core'],
     '@nestjs/platform-express': nest11['@nestjs/platform-express'],
-    '@nestjs/platform-fastify': '11.2.8',
+    '@nestjs/platform-fastify': '11.2.12',
     '@nestjs/graphql': '13.4.5',
-    graphql: '16.15.0',
+    graphql: '16.16.0',
     typeorm: '1.1.4',
-    'sql.js': '1.13.0',
+    'sql.js': '1.17.0',
     // The SDK accepts no later minor version.
     '@opentelemetry/api': '1.9',
-    '@opentelemetry/instrumentation-ioredis': '0.71.0',
-    '@opentelemetry/instrumentation-nestjs-core': '0.70.0',
+    '@opentelemetry/instrumentation-ioredis': '0.75.0',
+    '@opentelemetry/instrumentation-nestjs-core': '0.74.0',
     '@opentelemetry/sdk-trace-node': '2.12.2',
-    '@sentry/nestjs': '11.21.0',
+    '@sentry/nestjs': '11.27.0',
     typescript: nest11.typescript,
     ...common,
     ...schedule6,
