@@ -1,10 +1,8 @@
 import { readPreference, writePreference } from '../data/preferences.js';
-import { en } from './en.js';
+import { en, type Texts } from './en.js';
 import { setLocale } from './format.js';
 import { zh } from './zh.js';
 
-/** The texts that every language must provide. */
-export type Texts = typeof en;
 export type Language = keyof typeof LANGUAGES;
 
 export const LANGUAGES = { en, zh } satisfies Record<string, Texts>;

@@ -18,7 +18,7 @@ export class MultiMap<Key, Value> {
   }
 
   add(key: Key, value: Value): void {
-    this.groups.set(key, (this.groups.get(key) ?? new Set<Value>()).add(value));
+    this.groups.getOrInsertComputed(key, () => new Set()).add(value);
   }
 
   delete(key: Key, value: Value): void {

@@ -19,6 +19,6 @@ export class FiringCalls {
   }
 
   private set(firing: Date, task: string, count: number): void {
-    this.counts.set(firing, (this.counts.get(firing) ?? new Map<string, number>()).set(task, count));
+    this.counts.getOrInsertComputed(firing, () => new Map()).set(task, count);
   }
 }

@@ -178,7 +178,7 @@ function groupWaitsByKey(reports: readonly Report[]): Map<string, Map<string, Wa
   const byKey = new Map<string, Map<string, Waits>>();
   const all = reports.flatMap(({ id, waits }) => waits.map((each) => ({ id, each })));
   for (const { id, each } of all.sort((one, other) => other.each.callers - one.each.callers)) {
-    byKey.set(each.key, (byKey.get(each.key) ?? new Map<string, Waits>()).set(id, each));
+    byKey.getOrInsertComputed(each.key, () => new Map()).set(id, each);
   }
   return byKey;
 }

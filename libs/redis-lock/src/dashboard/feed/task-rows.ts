@@ -22,10 +22,10 @@ export function toTaskRow({ name, ...status }: TaskStatus): TaskRow {
  */
 export function mergeTaskRows(stored: ReadonlyMap<string, TaskRow>, reports: readonly Report[]): Map<string, TaskRow> {
   const byKey = new Map(stored);
-  const reported = new Map<string, ReportedTask[]>();
-  for (const row of reports.flatMap(({ tasks }) => tasks)) {
-    reported.set(row.key, [...(reported.get(row.key) ?? []), row]);
-  }
+  const reported = Map.groupBy(
+    reports.flatMap(({ tasks }) => tasks),
+    ({ key }) => key,
+  );
   for (const [key, rows] of reported) byKey.set(key, mergeRow(key, stored.get(key), rows));
   for (const [key, row] of byKey) byKey.set(key, { ...row, runs: row.runs.slice(0, MAX_RUNS) });
   return byKey;

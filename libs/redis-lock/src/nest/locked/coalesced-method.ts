@@ -22,10 +22,6 @@ export function checkCoalescedMethod(key: unknown, options: RunOptions, kind: Re
  */
 export function methodIdentities(): (self: object, prototype: object) => object {
   const byClass = new WeakMap<object, Map<object, object>>();
-  return ({ constructor }, prototype) => {
-    const byPrototype = byClass.get(constructor) ?? new Map<object, object>();
-    const identity = byPrototype.get(prototype) ?? {};
-    byClass.set(constructor, byPrototype.set(prototype, identity));
-    return identity;
-  };
+  return ({ constructor }, prototype) =>
+    byClass.getOrInsertComputed(constructor, () => new Map()).getOrInsert(prototype, {});
 }

@@ -36,8 +36,7 @@ export function mergeDescriptions(key: string, all: readonly ServerDescription[]
  * A holder's lease lasts until enough servers are free for another member to get a majority.
  */
 export function mergeHolders(reported: readonly DescribedHolder[], majority: number): DescribedHolder[] {
-  const byMember = new Map<string, DescribedHolder[]>();
-  for (const holder of reported) byMember.set(holder.member, [...(byMember.get(holder.member) ?? []), holder]);
+  const byMember = Map.groupBy(reported, ({ member }) => member);
   const holders = [...byMember.values()].map((same) => {
     const sorted = [...same].sort((one, other) => other.remainingMs - one.remainingMs);
     const last = sorted[Math.min(majority, sorted.length) - 1] as DescribedHolder;

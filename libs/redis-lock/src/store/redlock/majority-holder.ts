@@ -5,9 +5,7 @@ export function repliesForTopHolder(replies: readonly HeldReply[]): HeldReply[] 
   const byHolder = new Map<string, HeldReply[]>();
   let most: HeldReply[] = [];
   for (const reply of replies) {
-    const name = `${reply.holder}/${reply.token}`;
-    const same = byHolder.get(name) ?? [];
-    byHolder.set(name, same);
+    const same = byHolder.getOrInsert(`${reply.holder}/${reply.token}`, []);
     same.push(reply);
     if (same.length > most.length) most = same;
   }

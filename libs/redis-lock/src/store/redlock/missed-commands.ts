@@ -49,9 +49,8 @@ export class MissedCommands {
   }
 
   private defer(server: RedisConnection, limit: number, send: () => unknown): void {
-    const missed = this.byServer.get(server) ?? [];
+    const missed = this.byServer.getOrInsert(server, []);
     if (missed.length < limit) missed.push(send);
-    this.byServer.set(server, missed);
   }
 }
 

@@ -51,7 +51,7 @@ export function onStaleRead(guard: LockScope, transaction: Transaction, beganIn:
   const refusal = staleReadError(guard, throws, isListener, beganIn);
   // A listener without a lock of its own inherits its emitter's, whose own writes must still pass.
   const reader = isListener && guard.enteredAt < eventStep() ? eventStep() : OWN_WORK;
-  staleCalls.set(guard, (staleCalls.get(guard) ?? new Map<number, Error>()).set(reader, refusal));
+  staleCalls.getOrInsertComputed(guard, () => new Map()).set(reader, refusal);
   if (throws) throw (transaction.refusal = refusal);
   senderIn(transaction).refusal = refusal;
   // The emitter may write what the listener hands back.
