@@ -57,6 +57,17 @@ describeWithRedis('The connection of the dashboard page', () => {
       expect((await server.get('/locks?stream')).status).toBe(401);
     });
 
+    test('shows nothing from a node of another major version, and connects to one of its own', async () => {
+      const server = await fixture.server({ imports: [dashboard()] });
+      const page = await openLocks(browser, `${server.url}/locks`);
+      const body = `data: ${JSON.stringify({ now: 1, setup: { version: '1.0.0' }, problems: ['a text'] })}\n\n`;
+      await page.route(/\?stream/, async (route) => route.fulfill({ contentType: 'text/event-stream', body }));
+      await page.reload();
+      expect(await textOf(lossOn(page))).toContain('or the app was upgraded');
+      await page.unrouteAll();
+      await untilLive(page);
+    });
+
     test('does not keep the application from closing, and reconnects to the next one', async () => {
       const first = await fixture.server({ imports: [dashboard()] });
       const pages = await Promise.all(Array.from({ length: 5 }, async () => openLocks(browser, `${first.url}/locks`)));

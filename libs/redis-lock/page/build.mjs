@@ -24,6 +24,7 @@ export async function buildPage() {
     write: false,
     bundle: true,
     minify: true,
+    define: { PAGE_VERSION: JSON.stringify(packageVersion()) },
     format: 'esm',
     target: 'es2022',
     legalComments: 'none',

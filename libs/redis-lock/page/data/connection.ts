@@ -2,6 +2,9 @@ import type { Frame } from '../../src/dashboard/frames.js';
 import { canBeKey } from './route.js';
 import { StreamTurns } from './stream-turns.js';
 
+/** The version of the package that has served this page. The build fills it in. */
+declare const PAGE_VERSION: string;
+
 /**
  * The server sends a frame every 5 s, so after this long the connection is dead, even if the browser hasn't noticed.
  */
@@ -65,12 +68,15 @@ export class Connection {
     this.#source = source;
     let hasBegun = false;
     source.onmessage = ({ data }: MessageEvent<string>) => {
+      const frame = JSON.parse(data) as Frame;
+      // During an upgrade, the stream may come from a node whose frames mean something else.
+      if (frame.setup && parseInt(frame.setup.version) !== parseInt(PAGE_VERSION)) return this.#onLost();
       hasBegun = true;
       this.#quietSince = this.#lastFrameAt = Date.now();
       this.#retryIn = FIRST_RETRY_MS;
       this.lostSince = undefined;
       this.isLive = true;
-      this.onChange(JSON.parse(data) as Frame);
+      this.onChange(frame);
     };
     source.onerror = () => {
       if (source !== this.#source) return;

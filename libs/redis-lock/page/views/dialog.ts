@@ -33,7 +33,8 @@ export interface Confirmation {
 /** The message about the last action. */
 interface Outcome extends Pick<Confirmation, 'kind' | 'name'> {
   readonly words: string;
-  readonly isOutdated: ReturnType<Outdating>;
+  /** Absent if the outcome is unknown, which stays true. */
+  readonly isOutdated?: ReturnType<Outdating>;
 }
 
 let pending: Confirmation | undefined;
@@ -60,7 +61,7 @@ export function outcomeFor(kind: Kind, name: string): string | undefined {
 
 /** Forgets the outcome if it's outdated. Call it for every frame, so that it can't come back with a later change. */
 export function reviewOutcome(state: PageState): void {
-  if (outcome?.isOutdated(state)) forgetOutcome();
+  if (outcome?.isOutdated?.(state)) forgetOutcome();
 }
 
 export function forgetOutcome(): void {
@@ -111,7 +112,7 @@ async function confirm(confirmation: Confirmation, { state, redraw }: Ui): Promi
     const reason = failure.problem ? problemText(failure.problem) : '';
     // The dialog closes, so that the user can check the target.
     if (failure.mayTakeEffect)
-      outcome = { ...target, words: text.dialog.unknown[kind] + (reason && text.dialog.reason(reason)) };
+      outcome = { kind, name, words: text.dialog.unknown[kind] + (reason && text.dialog.reason(reason)) };
     else problem = text.dialog.failed(reason);
   }
   acting = undefined;

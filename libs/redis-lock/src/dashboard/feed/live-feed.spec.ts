@@ -116,6 +116,23 @@ describe('a page', () => {
     expect((await shown()).locks.get('leader')?.waiting).toBe(2);
   });
 
+  test.each([
+    ['20 fair callers', times(20, { fair: true }), 20],
+    ['300 fair callers, more than the store names', times(300, { fair: true }), 300],
+    ['callers that only its process knows', times(3), 0],
+  ])(
+    "counts at least what is known if a candidate's process doesn't report, and has %s",
+    async (_, callers, waiting) => {
+      const [leader, other] = [reporting(), silent()];
+      for (const client of [leader, other]) client.elect('leader', { onElected: () => undefined });
+      await fixture.pass(10);
+      fixture.queue(other, 'leader', callers);
+      const row = (await shown()).locks.get('leader');
+      expect(row).toMatchObject({ candidates: 1, mayHaveMore: true });
+      expect(row?.waiting).toBe(waiting);
+    },
+  );
+
   test('knows that a process may wait for more keys than its report has room for', async () => {
     const client = reporting();
     for (let n = 0; n < 250; n++) fixture.queue(client, `order:${n}`, times(2, { reentrant: false }));

@@ -87,12 +87,14 @@ function describeWaits(
   const reported = [...(waits?.values() ?? [])].filter(({ callers }) => callers > 0);
   const others = waiters.filter((waiter) => waiter.member !== '' && !waiter.isCandidate && !isReported(waiter));
   const callers = reported.reduce((sum, each) => sum + each.callers, 0);
-  // The store names only the first waiters. The rest may be the reported callers, or further candidates.
+  // The store names only the first waiters. The rest may be the reported callers, or further candidates of an election.
   const unnamed = lock.waiting - lock.waiters.length;
-  const waiting = others.length + Math.max(callers, candidates > 0 ? 0 : unnamed);
+  const waiting = others.length + Math.max(callers, candidates > 0 && others.length === 0 ? 0 : unnamed);
   const mayHaveMore =
     others.length + unnamed > 0 ||
-    lock.holders.some((holder) => !isReported(holder) && !hasAllWaits(reportOf(clientOf(holder.member))));
+    [...lock.holders, ...waiters.filter(({ isCandidate }) => isCandidate)].some(
+      (each) => !isReported(each) && !hasAllWaits(reportOf(clientOf(each.member))),
+    );
   const since = Math.min(...[...reported, ...others].map((each) => each.since));
   const processes = new Map(waiters.map(({ host, pid }) => [`${host} ${pid}`, { host, pid }]));
   return {

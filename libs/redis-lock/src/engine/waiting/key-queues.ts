@@ -37,6 +37,11 @@ export class KeyQueues {
     for (const queue of this.shared.get(key)?.values() ?? []) queue.pollAll();
   }
 
+  /** See {@link KeyQueue.cancelSpared}. */
+  cancelSpared(key: string, except?: KeyQueue): void {
+    for (const queue of this.shared.get(key)?.values() ?? []) if (queue !== except) queue.cancelSpared();
+  }
+
   private exclusiveQueue(key: string): KeyQueue {
     const known = this.exclusive.get(key);
     if (known) return known;
@@ -53,7 +58,7 @@ export class KeyQueues {
     const { permits } = share;
     const queues = this.shared.get(key) ?? new Map<number, KeyQueue>();
     const known = queues.get(permits);
-    if (queues.size > (known ? 1 : 0)) for (const other of queues.values()) if (other !== known) other.cancelSpared();
+    if (queues.size > (known ? 1 : 0)) this.cancelSpared(key, known);
     if (known) return known;
     const requests = new LinkedList<LockRequest>();
     const areOthersWaiting = (): boolean => {
