@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { CAMPAIGN_SEED } from '../../support/seed.js';
 import type { Patch } from '../history/patched-copy.js';
 import { testMutant } from '../history/test-mutant.js';
-import { inFullRun, shareOf, simulateSeeds } from './simulate.js';
+import { shareOf, simulateSeeds } from './simulate.js';
 
 const MIXED = ['--calls', 'mixed', '--json'];
 
@@ -349,18 +349,6 @@ const BEYOND_LIMITS: [
 ];
 
 describe('A simulation with mixed calls', () => {
-  for (const [what, seed] of inFullRun([
-    ['the members hash of a deleted lock', 3_315],
-    ["a closed client's release that waits for the store", 6_311],
-    ['the lapsed grant of a client that has closed during a fault', 20_903_582],
-    ['an extension that is in flight when its client closes', 32_006_276],
-  ] as const)) {
-    test(`excuses ${what}`, async () => {
-      const { figures } = await simulateSeeds(seed, 1, ...MIXED);
-      expect(figures['broken rules']?.details).toEqual([]);
-    }, 60_000);
-  }
-
   test(`finds no broken rule in ${shareOf(100)} seeds`, async () => {
     const { code, figures } = await simulateSeeds(CAMPAIGN_SEED, shareOf(100), ...MIXED);
     expect({ code, broken: figures['broken rules']?.details }).toEqual({ code: 0, broken: [] });

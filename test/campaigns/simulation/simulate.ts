@@ -35,7 +35,7 @@ export function shareOf(all: number): number {
   return IS_FULL_RUN ? all : all / 4;
 }
 
-/** Cases for a full run only, such as the seeds that test a checker's excuses. */
+/** Cases for a full run only, such as results that few seeds have. */
 export function inFullRun<T>(cases: readonly T[]): readonly T[] {
   return IS_FULL_RUN ? cases : [];
 }

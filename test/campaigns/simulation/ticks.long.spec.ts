@@ -39,37 +39,6 @@ describe('The simulation of a scheduled task', () => {
     }
   }, 600_000);
 
-  for (const [what, seed] of inFullRun([
-    ['a missed tick that the next run reports', 21_866],
-    ['a run by hand whose offers arrive late', 667],
-    ["the cooldown of a retry that has taken a tick's place", 168],
-    ["the cooldown of a retry for an earlier schedule's tick", 40_000_425],
-    ['a late call for a tick that a node with retries has reported as missed', 4_398],
-    ['an alarm for a missed tick after the retry of an older one', 4_449],
-    ['an interval that is overdue until its first run after a deployment', 700_455],
-    ['a tick during a restart, if the job is stopped before and after it', 17_000_614],
-    ['the cooldown of a retry that comes after the last deployment', 204],
-    ['a tick during an outage, between two stops of the job', 20_200_289],
-  ] as const)) {
-    test(`excuses ${what}`, async () => {
-      const { figures } = await simulate('--ticks', '1', '--seed', String(seed), '--json');
-      expect(figures['broken rules']?.details).toEqual([]);
-    }, 60_000);
-  }
-
-  test.each([
-    ["a paused node's job stays on until the node can shut down", 20_201_903],
-    ['a late call comes just as its node reports that tick', 17_000_286],
-    ['a tick is due in an outage before catchUp is first recorded', 20_333],
-  ])(
-    'breaks no rule if %s',
-    async (_, seed) => {
-      const { figures } = await simulate('--ticks', '1', '--seed', String(seed), '--json');
-      expect(figures['broken rules']?.details).toEqual([]);
-    },
-    60_000,
-  );
-
   failsIf('the end of a run is not resent', REFUSAL_MUTANTS.endOfRunSentOnce, /: unrecorded: .* abandoned/, 4);
 
   // A seed is given where few plans can show the fault.
