@@ -1,13 +1,14 @@
 import { oneOf, readCampaign, UsageError } from '../../testkit/campaign/options.mjs';
 import { TOPOLOGIES } from './plan.mjs';
 
-export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [--minutes 1] [--seeds 1000] [--seed 1234] [--calls usual|mixed] [--ticks 100000] [--plan '{…}'] [--json]
+export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [--minutes 1] [--seeds 1000] [--seed 1234] [--calls usual|mixed] [--ticks 100000] [--plan '{…}'] [--rule '^overlap'] [--json]
   --seed     the first seed; the others follow it
   --seeds    how many, if not as many as there is time for
   --calls    mixed: callers combine options at random, and the order and duration of waits are checked
   --ticks    plays at least this many ticks of a scheduled task instead of callers, however long that takes;
              on a single server, or with --topology redlock
-  --plan     prints the trace of a plan that was printed before
+  --plan     prints the trace of a plan that was printed before; with --seeds, plays it with that many seeds, from its own
+  --rule     a search passes over violations that don't match this regular expression
   --library  the folder of another build of the library`;
 
 /**
@@ -17,12 +18,13 @@ export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [
  * @throws UsageError
  */
 export function readOptions(args) {
-  const { plan, topology, seeds, ticks, calls, ...options } = readCampaign(args, {
+  const { plan, topology, seeds, ticks, calls, rule, ...options } = readCampaign(args, {
     topology: {},
     plan: {},
     seeds: {},
     ticks: {},
     calls: {},
+    rule: {},
     library: {},
   });
   if (ticks !== undefined && topology === 'memory') {
@@ -36,6 +38,7 @@ export function readOptions(args) {
     ...(calls === undefined ? {} : { calls: oneOf('calls', calls, /** @type {const} */ (['usual', 'mixed'])) }),
     ...(topology === undefined ? {} : { topology: oneOf('topology', topology, TOPOLOGIES) }),
     ...(plan === undefined ? {} : { plan: checkedPlan(plan) }),
+    ...(rule === undefined ? {} : { rule: checkedRule(rule) }),
     ...(seeds === undefined ? {} : { seeds: checkedCount('seeds', seeds) }),
     ...(ticks === undefined ? {} : { ticks: checkedCount('ticks', ticks) }),
   };
@@ -49,6 +52,15 @@ function checkedPlan(text) {
     // Invalid JSON gets the UsageError below.
   }
   throw new UsageError('--plan must be a plan that the simulation has printed');
+}
+
+/** @param {string} text */
+function checkedRule(text) {
+  try {
+    return new RegExp(text).source;
+  } catch {
+    throw new UsageError(`--rule is "${text}", but must be a regular expression`);
+  }
 }
 
 /** @param {string} name @param {string} text */

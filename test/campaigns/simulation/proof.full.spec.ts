@@ -1,8 +1,7 @@
-import { describe, expect } from '@jest/globals';
-import { testMutant } from '../history/test-mutant.js';
+import { describe } from '@jest/globals';
 import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
 import { RULES, type Rule } from '../history/rules.js';
-import { simulateSeeds } from './simulate.js';
+import { testDetection } from './test-detection.js';
 
 interface Proof extends Rule {
   readonly topology?: 'single' | 'redlock';
@@ -106,17 +105,8 @@ const proofs: Proof[] = [
   { rule: 'a lasting refusal is logged', patch: REFUSAL_MUTANTS.nothingLogged, seed: 10, violation: 'unlogged' },
 ];
 
-describe('Within 300 seeds, the simulation detects a library that lacks this rule:', () => {
+describe('The simulation detects a library that lacks this rule:', () => {
   for (const { rule, patch, topology = 'single', seed = 1, violation } of proofs) {
-    testMutant(rule, patch, async (copy) => {
-      const args = ['--topology', topology, '--json', '--library', copy.folder];
-      const { code, err, figures } = await simulateSeeds(seed, 300, ...args);
-      const { details = [] } = figures['broken rules'] ?? {};
-      expect({ code, err, details }).toEqual({
-        code: 1,
-        err: '',
-        details: [expect.stringMatching(`^seed \\d+: ${violation}: `)],
-      });
-    });
+    testDetection(rule, patch, new RegExp(`^${violation}: `), { seed, flags: ['--topology', topology] });
   }
 });

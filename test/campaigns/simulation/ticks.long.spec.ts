@@ -2,9 +2,9 @@ import { describe, expect, test } from '@jest/globals';
 import { taskPlanOf } from '../../../scripts/simulate/tasks/plan.mjs';
 import { CAMPAIGN_SEED } from '../../support/seed.js';
 import type { Patch } from '../history/patched-copy.js';
-import { testMutant } from '../history/test-mutant.js';
 import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
 import { inFullRun, shareOf, simulate, type Outcome } from './simulate.js';
+import { testDetection } from './test-detection.js';
 
 type Mutant = [what: string, find: string, put: string, violation: RegExp, seed?: number];
 
@@ -15,10 +15,7 @@ async function simulateTicks(seed: number, ...args: string[]): Promise<Outcome> 
 }
 
 function failsIf(what: string, patch: Patch, violation: RegExp, seed = 1, ...args: string[]): void {
-  testMutant(`fails if ${what}`, patch, async (copy) => {
-    const { code, figures } = await simulateTicks(seed, '--library', copy.folder, ...args);
-    expect([code, figures['broken rules']?.details]).toEqual([1, [expect.stringMatching(violation)]]);
-  });
+  testDetection(`fails if ${what}`, patch, violation, { seed, flags: ['--ticks', '100000', ...args] });
 }
 
 describe('The simulation of a scheduled task', () => {
@@ -39,9 +36,9 @@ describe('The simulation of a scheduled task', () => {
     }
   }, 600_000);
 
-  failsIf('the end of a run is not resent', REFUSAL_MUTANTS.endOfRunSentOnce, /: unrecorded: .* abandoned/, 4);
+  failsIf('the end of a run is not resent', REFUSAL_MUTANTS.endOfRunSentOnce, /^unrecorded: .* abandoned/, 4);
 
-  // A seed is given where few plans can show the fault.
+  // The search begins at a given seed where few plans can show the fault.
   const mutants: Mutant[] = [
     [
       'nodes check too rarely',
@@ -50,8 +47,8 @@ describe('The simulation of a scheduled task', () => {
       /could have begun/,
       962,
     ],
-    ['nothing is caught up', 'ageMs < catchUpMs', 'false', /: catch-up: /, 127],
-    ['missed ticks are not reported', "missed.map((range) => ({ kind: 'missed', ...range }))", '[]', /: silent: /],
+    ['nothing is caught up', 'ageMs < catchUpMs', 'false', /^catch-up: /, 127],
+    ['missed ticks are not reported', "missed.map((range) => ({ kind: 'missed', ...range }))", '[]', /^silent: /],
     [
       'pauses are ignored',
       'return { ...settings, pauses, declared',
@@ -62,46 +59,46 @@ describe('The simulation of a scheduled task', () => {
       'a plain task hides its missed ticks',
       'cursor !== undefined && schedule.next(cursor) > until',
       'true',
-      /: silent: /,
+      /^silent: /,
     ],
-    ['a node that shuts down drops a tick that it has claimed', '!due.claimedAt ||', 'true ||', /: dropped: /],
+    ['a node that shuts down drops a tick that it has claimed', '!due.claimedAt ||', 'true ||', /^dropped: /],
     [
       'a late call is skipped because its tick was reported as missed',
       'storeKeepsRecords && hasStarted(record, tick)',
       'storeKeepsRecords && (record.missed?.tick === tick || hasStarted(record, tick))',
-      /: vetoed: /,
+      /^vetoed: /,
     ],
-    ['an old cooldown that is too long is not shortened', '!found || !isTooLong(found)', 'true', /: cooldown: /],
+    ['an old cooldown that is too long is not shortened', '!found || !isTooLong(found)', 'true', /^cooldown: /],
     [
       'an old cooldown is ended instead of shortened',
       'token: 0, minHoldMs }',
       'token: 0, minHoldMs: 0 }',
-      /: twice: /,
+      /^twice: /,
       2037,
     ],
-    ['nodes ignore other schedules', 'Math.min(...this.expected.values())', 'Infinity', /: false alarm: /],
-    ['nothing is ever overdue', 'due && !isTaken ? due : undefined', 'undefined', /: no alarm: /],
-    ['attempts are not counted', '{ tick, attempt: attempt + 1 }', '{ tick, attempt: 2 }', /: attempts: /],
+    ['nodes ignore other schedules', 'Math.min(...this.expected.values())', 'Infinity', /^false alarm: /],
+    ['nothing is ever overdue', 'due && !isTaken ? due : undefined', 'undefined', /^no alarm: /],
+    ['attempts are not counted', '{ tick, attempt: attempt + 1 }', '{ tick, attempt: 2 }', /^attempts: /],
     // These go just beyond a limit that the rules allow for, in a plan where it applies.
     [
       'a node keeps trying for too long after an outage',
       'return tick + Math.min(OUTAGE_RETRY_MS,',
       'return tick + 10_000 + Math.min(OUTAGE_RETRY_MS,',
-      /: late: /,
+      /^late: /,
       649,
     ],
     [
       'a call during a run rejects',
       'if (!isReasonToSkip(error))',
       "if (!isReasonToSkip(error) || error.code === 'LOCK_BUSY')",
-      /: unexpected: LockBusyError/,
+      /^unexpected: LockBusyError/,
       10,
     ],
     [
       'a run goes unrecorded without a fault',
       'this.storage = createStorage(locks, name);',
       "this.storage = createStorage(locks, name); for (const how of ['write', 'writeEnd']) { const write = this.storage[how].bind(this.storage); this.storage[how] = async (lock, record, ...rest) => (rest[1] && record.runs[0]?.tick % 7 === 0) || write(lock, record, ...rest); }",
-      /: silent: /,
+      /^silent: /,
       2,
     ],
     [
@@ -122,28 +119,28 @@ describe('The simulation of a scheduled task', () => {
       'a run hides ticks after its end',
       'until: at + lastedMs + 1 }',
       'until: at + lastedMs + 10_000 }',
-      /: silent: /,
+      /^silent: /,
       4,
     ],
     [
       'a pause hides ticks after its end',
       '[...settings.pauses, ...runs]',
       '[...settings.pauses.map(({ since, until }) => ({ since, until: until + 30_000 || undefined })), ...runs]',
-      /: silent: /,
+      /^silent: /,
       86,
     ],
     [
       'a stopped job hides ticks after its restart',
       'const stoppedAt = trusted(settings.stoppedAt, now);',
       'const stoppedAt = trusted(settings.stoppedAt && settings.stoppedAt + 30_000, now);',
-      /: silent: /,
+      /^silent: /,
       169,
     ],
     [
       'a stored stop hides the ticks until a restart, although the job is on after it',
       'stoppedAt > view.upSince ? view.noticedAt : 0',
       'view.noticedAt',
-      /: silent: /,
+      /^silent: /,
       257,
     ],
     [
@@ -153,34 +150,34 @@ describe('The simulation of a scheduled task', () => {
       /missed again/,
       26,
     ],
-    ['a cooldown of one period skips a tick', 'Math.min(minHoldMs, longestMs)', 'minHoldMs', /: vetoed: /, 6],
+    ['a cooldown of one period skips a tick', 'Math.min(minHoldMs, longestMs)', 'minHoldMs', /^vetoed: /, 6],
     [
       'a cron job becomes overdue a period late',
       'ifPassed(Math.max(resumedAt, nextRetryAt(record) ?? dueAt))',
       'ifPassed(Math.max(resumedAt, nextRetryAt(record) ?? dueAt + (periodMs ? 0 : 60_000)))',
-      /: no alarm: /,
+      /^no alarm: /,
       186,
     ],
     [
       'a run loses its lock without a shutdown',
       'if (isColdObservable(result)) result = await currentReport',
       "if (lock.hold.heldMs > 20_000) lock.hold.lose('taken'); if (isColdObservable(result)) result = await currentReport",
-      /: unexpected: LockLostError/,
+      /^unexpected: LockLostError/,
       3,
     ],
-    ['a late retry makes a call skip', 'open.retryAt <= now &&', 'open.retryAt + 30_000 <= now &&', /: vetoed: /, 111],
+    ['a late retry makes a call skip', 'open.retryAt <= now &&', 'open.retryAt + 30_000 <= now &&', /^vetoed: /, 111],
     [
       'a plain task reports a missed tick late',
       'reporter.reportProblems(problems, reported);',
       'parts.locks.engine.deps.deadlines.schedule(90_000, () => reporter.reportProblems(problems, reported));',
-      /: silent: /,
+      /^silent: /,
       14,
     ],
     [
       'the last retry comes late',
       '(recovery?.retryDelayMs ?? 0) *',
       '240_000 + (recovery?.retryDelayMs ?? 0) *',
-      /: silent: /,
+      /^silent: /,
       1534,
     ],
     [
@@ -194,14 +191,14 @@ describe('The simulation of a scheduled task', () => {
       'a run loses its lock between faults',
       'if (isColdObservable(result)) result = await currentReport',
       "if (lock.hold.heldMs > 4_000) lock.hold.lose('taken'); if (isColdObservable(result)) result = await currentReport",
-      /: unexpected: LockLostError/,
+      /^unexpected: LockLostError/,
       8,
     ],
     [
       'a node keeps trying beyond the next tick',
       '(periodMs ?? Infinity) * (1 - UNLOCKED_FRACTION)',
       '(periodMs ?? Infinity) * 2',
-      /: late: /,
+      /^late: /,
       49,
     ],
     [
@@ -230,14 +227,14 @@ describe('The simulation of a scheduled task', () => {
       'a new task hides its first missed ticks',
       'const cursor = plainCursor(facts, schedule); if (cursor !== undefined &&',
       'const cursor = plainCursor(facts, schedule); if (record.runs.length === 0) return []; if (cursor !== undefined &&',
-      /: silent: /,
+      /^silent: /,
       8,
     ],
     [
       'a crashed run hides the ticks after it',
       'ms ?? (abandoned ? 0 : Infinity)',
       'ms ?? (abandoned ? 60_000 : Infinity)',
-      /: silent: /,
+      /^silent: /,
       8,
     ],
     [
@@ -251,71 +248,71 @@ describe('The simulation of a scheduled task', () => {
       'a tick is retried after a run by hand has completed it',
       'open: open?.tick === started.tick ? undefined : open,',
       'open: open?.tick === started.tick && !started.by ? undefined : open,',
-      /: twice: /,
+      /^twice: /,
       23,
     ],
     [
       'an abandoned run is neither retried nor given up',
       'if (!record.open) return {}; const open =',
       'if (record.open?.retryAt === undefined) return { record: { ...record, open: undefined } }; const open =',
-      /: silent: /,
+      /^silent: /,
       23,
     ],
     [
       'a failed run is neither retried nor given up',
       'return giveUp(record, open); const isDue',
       'return giveUp(record, open); if (attempt > 1) return { record: { ...record, open: undefined } }; const isDue',
-      /: silent: /,
+      /^silent: /,
       28,
     ],
     [
       'a pause makes a call skip after its end',
       'if (currentPause(facts.settings, facts.now)) return { isPaused',
       'if (currentPause(facts.settings, facts.now - 10_000)) return { isPaused',
-      /: vetoed: /,
+      /^vetoed: /,
       1548,
     ],
     [
       'a run makes a call skip after its end',
       'if (isColdObservable(result)) result = await currentReport',
       'await new Promise((resolve) => locks.engine.deps.deadlines.schedule(3_000, resolve)); if (isColdObservable(result)) result = await currentReport',
-      /: vetoed: /,
+      /^vetoed: /,
       3,
     ],
     [
       'an old cooldown is shortened too little',
       'token: 0, minHoldMs }',
       'token: 0, minHoldMs: minHoldMs + 60_000 }',
-      /: cooldown: /,
+      /^cooldown: /,
       636,
     ],
     [
       'the cooldown of an interval ends early',
       'return Math.floor(periodMs - freeMs);',
       'return Math.floor(periodMs - freeMs) - 3_000;',
-      /: twice: /,
+      /^twice: /,
       3,
     ],
-    ['an interval becomes overdue late', 'at + 2 * periodMs', 'at + 2 * periodMs + 30_000', /: no alarm: /, 27],
+    ['an interval becomes overdue late', 'at + 2 * periodMs', 'at + 2 * periodMs + 30_000', /^no alarm: /, 27],
     [
       'a failed last attempt raises no alarm',
       "return 'failed'; if (missed)",
       "return failure.attempt > 1 ? 'ok' : 'failed'; if (missed)",
-      /: no alarm: /,
+      /^no alarm: /,
       18,
     ],
     [
       'a missed tick raises an alarm after a later run',
       'isOpen(task.missed?.tick) ? task.missed : undefined',
       'task.missed',
-      /: false alarm: /,
+      /^false alarm: /,
       3,
     ],
     [
       'a lost run raises an alarm after a later run',
       'const failure = last?.failed ? last :',
       'const failure = ended[1]?.failed ? ended[1] : last?.failed ? last :',
-      /: false alarm: /,
+      /^false alarm: /,
       309,
     ],
     [
@@ -329,7 +326,7 @@ describe('The simulation of a scheduled task', () => {
       'a finished run by hand is reported as abandoned',
       'hasEndedInTime = await',
       'hasEndedInTime = record.runs[0]?.by || await',
-      /: unrecorded: /,
+      /^unrecorded: /,
       7,
     ],
     [
@@ -350,104 +347,101 @@ describe('The simulation of a scheduled task', () => {
       'an interval becomes overdue early after a deployment',
       'nextRetryAt(record) ?? dueAt)',
       'nextRetryAt(record) ?? dueAt - (periodMs ?? 0) / 2)',
-      /: false alarm: /,
+      /^false alarm: /,
       9,
     ],
     [
       'an interval becomes overdue although the new nodes have run it',
       'mustDeclare: policy.minHoldMs > (policy.intervalMs ?? Infinity)',
       'mustDeclare: false',
-      /: false alarm: /,
+      /^false alarm: /,
       108,
     ],
     [
       'the alarm for downtime outlasts the next run',
       'isOpen(task.missed?.tick) ? task.missed : undefined',
       'task.missed?.tick > runs[1]?.tick || isOpen(task.missed?.tick) ? task.missed : undefined',
-      /: false alarm: /,
+      /^false alarm: /,
       132,
     ],
     [
       'a late call skips a tick just after a pause',
       'if (isPausedTick(facts.settings, tick))',
       'if (isPausedTick(facts.settings, tick) || isPausedTick(facts.settings, tick - 10_000))',
-      /: vetoed: /,
+      /^vetoed: /,
       18,
     ],
     [
       'a new schedule misses a tick from before its node and the skew',
       'const isMissed = tick < view.upSince &&',
       'const before = schedule.last(view.upSince - 15_000, view.upSince); if (before > after && before <= until) return [{ firstTick: before, tick: before, count: 1 }]; const isMissed = tick < view.upSince &&',
-      /: false alarm: /,
+      /^false alarm: /,
       198,
     ],
     [
       'the cooldown of a retry between two ticks skips the second',
       '(due.by ? 0 : cooldownFor(minHoldMs, due))',
       '(due.by ? 0 : due.attempt > 1 ? minHoldMs : cooldownFor(minHoldMs, due))',
-      /: vetoed: /,
+      /^vetoed: /,
       219,
     ],
     [
       'a node with retries reports its own tick as missed',
       'const state = stateOfTick(',
       "const state = facts.policy.minHoldMs > 0 ? 'missed' : stateOfTick(",
-      /: vetoed: /,
+      /^vetoed: /,
       3,
     ],
     [
       'an interval becomes overdue just after a pause',
       'Math.max(stored?.at ?? now, resumedAt,',
       'Math.max(stored?.at ?? now,',
-      /: false alarm: /,
+      /^false alarm: /,
       75,
     ],
     [
       'a new interval is overdue at once',
       'Math.max(stored?.at ?? now, resumedAt,',
       'Math.max(last ? 0 : stored?.at ?? now, resumedAt,',
-      /: false alarm: /,
+      /^false alarm: /,
       138,
     ],
     [
       "a cron job's missed tick outlasts the first run of an interval",
       'if (intervalOf(schedule)) return Infinity;',
       'if (intervalOf(schedule) && runs[1]?.tick === undefined) return Infinity;',
-      /: false alarm: /,
+      /^false alarm: /,
       9_075,
     ],
     [
       'a node leaves an interval to others without a shutdown',
       'if (isScheduled(due) && locks.engine.isShuttingDown)',
       'if (isScheduled(due) && (locks.engine.isShuttingDown || (!due.tick && time.wallNow() % 10 === 0)))',
-      /: vetoed: /,
+      /^vetoed: /,
       30,
     ],
   ];
   for (const [what, find, put, violation, seed] of mutants) failsIf(what, { find, put }, violation, seed);
 
-  testMutant(
+  // The deployment comes between a tick and its late call.
+  const deployments = {
+    versions: [
+      { kind: 'cron', period: 420_000, lateMs: 90_000, options: {} },
+      { kind: 'interval', period: 180_000, lateMs: 0, options: {} },
+    ],
+    steps: [
+      { kind: 'deploy', version: 0, nodeMs: 1_000, pauseMs: 0, ms: 920_000 },
+      { kind: 'deploy', version: 1, nodeMs: 3_000, pauseMs: 270_000, ms: 620_000 },
+    ],
+    workMs: 5,
+    throws: 0,
+  };
+  const plan = { ...taskPlanOf(20_200_935), ms: 1_540_000, deployments };
+  testDetection(
     "excuses a cron job's missed tick while the interval that replaces it is paused, but not if it shows as a failure",
     { find: "return 'failed'; if (missed)", put: "return 'failed'; if (missed) return 'failed'; if (missed)" },
-    async (copy) => {
-      // The deployment comes between a tick and its late call.
-      const deployments = {
-        versions: [
-          { kind: 'cron', period: 420_000, lateMs: 90_000, options: {} },
-          { kind: 'interval', period: 180_000, lateMs: 0, options: {} },
-        ],
-        steps: [
-          { kind: 'deploy', version: 0, nodeMs: 1_000, pauseMs: 0, ms: 920_000 },
-          { kind: 'deploy', version: 1, nodeMs: 3_000, pauseMs: 270_000, ms: 620_000 },
-        ],
-        workMs: 5,
-        throws: 0,
-      };
-      const args = ['--json', '--plan', JSON.stringify({ ...taskPlanOf(20_200_935), ms: 1_540_000, deployments })];
-      const [right, mutant] = [await simulate(...args), await simulate(...args, '--library', copy.folder)];
-      expect(right.figures['broken rules']?.details).toEqual([]);
-      expect(mutant.figures['broken rules']?.details[0]).toMatch(/^false alarm: /);
-    },
+    /^false alarm: /,
+    { plan },
   );
 });
 
@@ -465,7 +459,7 @@ describe('The simulation of a scheduled task on Redlock', () => {
   failsIf(
     'a server that is down counts as a vote for the holder after a split vote',
     { find: '!state.isPresumed', put: 'true' },
-    /: dropped: /,
+    /^dropped: /,
     1,
     ...redlock,
   );
@@ -475,24 +469,24 @@ describe('The simulation of a scheduled task on Redlock', () => {
       'a split vote delays a run too long',
       'initialMs: 20, maxMs: 500 }',
       'initialMs: 4_000, maxMs: 4_000 }',
-      /: late: /,
+      /^late: /,
       2,
     ],
     [
       'a run keeps its lock after its work',
       'if (isColdObservable(result)) result = await currentReport',
       'await new Promise((resolve) => locks.engine.deps.deadlines.schedule(70, resolve)); if (isColdObservable(result)) result = await currentReport',
-      /: dropped: /,
+      /^dropped: /,
       49,
     ],
     [
       'a cooldown outlasts the interval',
       'return Math.floor(periodMs - freeMs);',
       'return periodMs + 100;',
-      /: dropped: /,
+      /^dropped: /,
       1,
     ],
-    ['an interval has no cooldown', 'return Math.floor(periodMs - freeMs);', 'return 0;', /: twice: /, 13],
+    ['an interval has no cooldown', 'return Math.floor(periodMs - freeMs);', 'return 0;', /^twice: /, 13],
   ];
   for (const [what, find, put, violation, seed] of mutants) failsIf(what, { find, put }, violation, seed, ...redlock);
 });
