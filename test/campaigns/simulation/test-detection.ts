@@ -21,7 +21,9 @@ export function testDetection(title: string, patch: Patch, rule: RegExp, start: 
     return figures['broken rules']?.details;
   };
   testMutant(title, patch, async (copy) => {
-    const [found = 'no seed'] = (await play(first, ...LIMITS, '--rule', rule.source, '--library', copy.folder)) ?? [];
+    // A crash ends the search too, because it would hide the rule in every seed.
+    const search = [...LIMITS, '--rule', `${rule.source}|^uncaught: `, '--library', copy.folder];
+    const [found = 'no seed'] = (await play(first, ...search)) ?? [];
     const [, seed, violation = found] = /^seed (\d+): (.*)/s.exec(found) ?? [];
     expect(violation).toMatch(rule);
     expect(await play(Number(seed), '--seeds', '1')).toEqual([]);
