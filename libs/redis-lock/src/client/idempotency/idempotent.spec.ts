@@ -1,6 +1,7 @@
 import { getEventListeners } from 'node:events';
 import { expect, jest, test } from '@jest/globals';
 import { createLockClient } from '../../create-lock-client.js';
+import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { coreOf } from '../core-of.js';
 
 test("a call that is aborted during its first read doesn't wait for the reply", async () => {
@@ -21,4 +22,16 @@ test('a call leaves no listener on its signal', async () => {
   const { signal } = new AbortController();
   await locks.idempotent('a', () => 1, { signal });
   expect(getEventListeners(signal, 'abort')).toEqual([]);
+});
+
+test('a call whose client closes during its first read is told of the shutdown', async () => {
+  const locks = createLockClient({ store: 'memory' });
+  let fail!: (error: Error) => void;
+  jest
+    .spyOn(coreOf(locks).deps.store.answers!, 'read')
+    .mockReturnValueOnce(new Promise((_, reject) => (fail = reject)));
+  const call = locks.idempotent('a', () => 1, { wait: 100 });
+  await locks.close();
+  fail(new LockUnavailableError('a', 'the client was closed', { retryable: false }));
+  await expect(call).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' });
 });
