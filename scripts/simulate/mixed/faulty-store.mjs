@@ -12,7 +12,7 @@ const DELAYS_MS = [5, 50, 300, 700];
  *
  * @param {import('./mixed-world.mjs').MixedWorld} world
  * @param {string} name of the node
- * @param {LockStore & Required<Pick<LockStore, 'holders' | 'reduce'>>} inner
+ * @param {LockStore & Required<Pick<LockStore, 'holders' | 'reduce' | 'answers'>>} inner
  * @returns {FaultyStore}
  */
 export function faultyStore(world, name, inner) {
@@ -47,6 +47,8 @@ export function faultyStore(world, name, inner) {
     if (after === 'late') await delay();
     return reply;
   };
+  const { answers } = inner;
+  const finish = answers.finish?.bind(answers);
   /** @type {FaultyStore} */
   const store = {
     acquire(command) {
@@ -67,6 +69,11 @@ export function faultyStore(world, name, inner) {
     renew: (commands) =>
       commands.map((command) => send(command.key, async () => inner.renew([command])[0] ?? { status: 'gone' })),
     reduce: (command) => send(command.key, () => inner.reduce(command)),
+    answers: {
+      read: (key) => send(key, () => answers.read(key)),
+      keep: (command) => send(command.key, () => answers.keep(command)),
+      ...(finish && { finish: (command) => send(command.key, () => finish(command)) }),
+    },
     holders: (key) => inner.holders(key),
     inspect: (key) => inner.inspect(key),
     grants: (instance, listener) =>

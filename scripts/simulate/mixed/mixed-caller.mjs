@@ -14,6 +14,9 @@ import { EVENT } from '../events.mjs';
  * @property {import('nestjs-redis-lock').LockOptions & Call['options']} options
  */
 
+/** What idempotent work throws, so that no result is stored. */
+const FAILURE = new Error('The work has failed');
+
 /** A caller that picks every option at random, and extends, downgrades and re-enters its locks. */
 export class MixedCaller extends Caller {
   get #world() {
@@ -54,9 +57,13 @@ export class MixedCaller extends Caller {
     const { rules, scheduler } = world;
     const number = ++rules.calls;
     const name = `${this.name}, call ${number}`;
+    const isIdempotent = Boolean(world.mixed.idempotent) && !outer && request.share === ALONE && this.random() < 0.4;
     /** @type {Call} */
     const call = {
       ...request,
+      // A call that finds a result under its lock would start a cooldown that the rules can't see.
+      ...(isIdempotent && { options: { ...request.options, minHold: 0 } }),
+      isIdempotent,
       name,
       node: this.node,
       outer,
@@ -65,16 +72,18 @@ export class MixedCaller extends Caller {
       calledAt: scheduler.now,
       peers: 0,
       passedBy: [],
+      ahead: [],
     };
     world.note(
       EVENT.request,
-      () => `${name}${outer ? ', nested,' : ''} wants "${call.key}" ${JSON.stringify(call.options)}`,
+      () =>
+        `${name}${outer ? ', nested,' : isIdempotent ? ', idempotent,' : ''} wants "${call.key}" ${JSON.stringify(call.options)}`,
     );
     rules.called(call);
     const lock = await this.#acquire(call).catch((error) => rules.rejected(call, error));
-    rules.waiting.delete(call);
+    rules.stoppedWaiting(call);
     if (lock) await this.#work(call, request, lock);
-    else world.note(EVENT.refusal, () => `${name} gets nothing`);
+    else if (!call.lock) world.note(EVENT.refusal, () => `${name} gets nothing`);
     rules.ended(call);
   }
 
@@ -91,27 +100,59 @@ export class MixedCaller extends Caller {
       });
     }
     const method = options.wait === 0 && this.random() < 0.5 ? 'tryAcquire' : 'acquire';
-    const acquire = () => this.client[method](key, { ...options, signal: controller.signal });
+    const settings = { ...options, signal: controller.signal };
+    const acquire = () =>
+      call.isIdempotent ? this.#runIdempotent(call, settings) : this.client[method](key, settings);
     const store = this.#world.storeOf(this.node);
     const before = store.lastAcquire;
     const acquiring = outer ? outer.run(acquire) : acquire();
-    // A fair caller sends its own command, at once.
-    if (options.fair && store.lastAcquire !== before) {
-      store.lastAcquire?.then(
-        (reply) => {
-          if (reply.status === 'held' && reply.place?.listening) call.queuedAfter = rules.calls;
-        },
-        () => undefined,
-      );
-    }
+    // A fair caller sends its own command at once, and so does an idempotent call that needn't read its result first.
+    const own = store.lastAcquire === before ? undefined : store.lastAcquire;
+    call.isInLine = !outer && call.share === ALONE && (!call.isIdempotent || own !== undefined);
+    if (call.isInLine && !call.isIdempotent) call.waitsAfter = -Infinity;
+    own?.then(
+      (reply) => {
+        if (reply.status !== 'held') return;
+        if (options.fair && reply.place?.listening) call.queuedAfter = rules.calls;
+        if (call.isInLine) call.waitsAfter ??= scheduler.now;
+      },
+      () => undefined,
+    );
     return acquiring;
   }
 
-  /** @param {Call} call @param {MixedRequest} request @param {LockHandle} lock */
-  async #work(call, request, lock) {
+  /**
+   * Its work often fails, and its result expires soon, so that most calls on the key need the lock.
+   *
+   * @param {Call} call
+   * @param {import('nestjs-redis-lock').LockOptions} options
+   */
+  async #runIdempotent(call, options) {
+    const world = this.#world;
+    const { ledger, rules, library } = world;
+    const work = async (/** @type {LockHandle} */ lock) => {
+      rules.stoppedWaiting(call);
+      const section = this.#enter(call, lock);
+      await world.sleep(this.any([1, 10, 40]));
+      ledger.leave(section);
+      rules.held.delete(lock);
+      if (!isStillOurs(lock)) rules.hasExpiries = true;
+      if (this.random() < 0.5) throw FAILURE;
+    };
+    try {
+      await this.client.idempotent(call.key, work, { ...options, keep: '20ms' });
+    } catch (error) {
+      const isLost = library.isLockError(error) && error.code === 'LOCK_LOST' && call.lock?.lost !== undefined;
+      if (error !== FAILURE && !isLost) throw error;
+    }
+    return undefined;
+  }
+
+  /** @param {Call} call @param {LockHandle} lock */
+  #enter(call, lock) {
     const world = this.#world;
     const { ledger, rules, machine } = world;
-    const { key, share } = request;
+    const { key, share } = call;
     const token = lock.fencingToken;
     const isEntered = call.outer?.fencingToken === token;
     const permits = isEntered && share.limit > 1 ? 0 : share.permits;
@@ -129,9 +170,19 @@ export class MixedCaller extends Caller {
       isHeld,
       leasedAt,
     });
-    rules.acquired(call, token);
+    rules.acquired(call, lock);
     if (!isEntered) world.checkUnique(key, token);
     rules.held.set(lock, this.node);
+    return section;
+  }
+
+  /** @param {Call} call @param {MixedRequest} request @param {LockHandle} lock */
+  async #work(call, request, lock) {
+    const world = this.#world;
+    const { ledger, rules } = world;
+    const { key } = request;
+    const section = this.#enter(call, lock);
+    const { permits } = section;
     // The nested call may outlive this lock.
     const nested = lock.held && this.random() < 0.15 ? this.#call(this.#draw(key), [lock, ...call.around]) : undefined;
     if (this.random() < 0.7) await world.sleep(this.random() < 0.03 ? 400 : this.any([1, 10, 40]));

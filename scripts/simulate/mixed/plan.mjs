@@ -7,6 +7,7 @@ import { planOf } from '../plan.mjs';
  * @property {boolean} expiries whether callers use `minHold` and `renew: false`, which let locks expire without
  *   notifying waiters
  * @property {number} storeFaults the fraction of commands, replies and grants that are dropped or delayed
+ * @property {boolean} [idempotent] whether some calls on plain locks are idempotent
  */
 
 /**
@@ -54,6 +55,7 @@ export function mixedPlanOf(seed, topology = seed % 2 === 0 ? 'single' : 'memory
       keys: oneOf([['a'], ['a', 'a', 'b'], ['pool'], ['doc'], ['pool', 'doc']]),
       expiries: random() < 0.5,
       storeFaults: severity === 'failures' ? oneOf([0.02, 0.1, 0.3]) : 0,
+      idempotent: random() < 0.6,
     },
   };
 }

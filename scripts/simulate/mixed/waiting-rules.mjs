@@ -1,4 +1,4 @@
-import { describe, Violation } from '../ledger.mjs';
+import { describe, isStillOurs, Violation } from '../ledger.mjs';
 import { tamperedKey } from '../tampering.mjs';
 import { HARMLESS } from './plan.mjs';
 
@@ -16,6 +16,14 @@ import { HARMLESS } from './plan.mjs';
  * @property {number} number the call's sequence number
  * @property {number} calledAt
  * @property {number} [queuedAfter] how many calls had been made when the store confirmed that this one was queued
+ * @property {boolean} isIdempotent
+ * @property {boolean} [isInLine] whether it took its place among its node's callers of a plain lock when it was made.
+ *   A nested call doesn't, nor does an idempotent call that first reads its result
+ * @property {number} [waitsAfter] when it began to count for `maxWaiters`. An idempotent call may only be fetching
+ *   its result, until the store says that the key is held
+ * @property {number} [waitedUntil]
+ * @property {Call[]} ahead the calls of its node that counted for `maxWaiters` when it was made
+ * @property {import('nestjs-redis-lock').LockHandle} [lock]
  * @property {number} [abortedAt]
  * @property {{ name: string, token: number }[]} passedBy later calls that got the lock first
  */
@@ -79,8 +87,14 @@ export class WaitingRules {
     for (const rival of rivals) rival.hasRival = true;
     const peers = rivals.filter((rival) => rival.node === call.node && this.waiting.has(rival));
     for (const each of [call, ...peers]) each.peers = Math.max(each.peers, peers.length);
+    call.ahead = peers.filter(({ waitsAfter = Infinity }) => waitsAfter < call.calledAt);
     this.#open.add(call);
     this.waiting.add(call);
+  }
+
+  /** @param {Call} call */
+  stoppedWaiting(call) {
+    if (this.waiting.delete(call)) call.waitedUntil = this.world.scheduler.now;
   }
 
   /** @param {Call} call */
@@ -111,17 +125,53 @@ export class WaitingRules {
    * Checks fairness by token, because callers that are admitted together may be notified in any order.
    *
    * @param {Call} call
-   * @param {number} token
+   * @param {import('nestjs-redis-lock').LockHandle} lock
    */
-  acquired(call, token) {
+  acquired(call, lock) {
+    const token = lock.fencingToken;
+    call.lock = lock;
     const { name, key, options, outer } = call;
     this.#progressAt.set(key, this.world.scheduler.now);
     if (outer?.fencingToken === token) return;
     const first = call.passedBy.find((other) => other.token < token);
     if (first && !this.#mayLosePlace(call)) this.#broken('fairness', `${first.name} overtook ${name}`);
+    this.#checkMaxWaiters(call);
+    if (!options.fair && !outer && call.share.limit === 1) this.#checkLocalQueue(call, token);
     if (!options.fair && options.wait !== 0) return;
     for (const other of this.waiting) {
       if (other.key === key && this.#isAhead(other, call)) other.passedBy.push({ name, token });
+    }
+  }
+
+  /** @param {Call} call */
+  #checkMaxWaiters({ name, node, calledAt, isInLine, ahead, options: { maxWaiters = Infinity } }) {
+    // One that was about to settle may already have left the queue.
+    const waiters = ahead.filter(({ waitedUntil = Infinity }) => waitedUntil > calledAt + TIMERS_MS);
+    if (!isInLine || waiters.length < Math.max(1, maxWaiters)) return;
+    // An idempotent call that has left the queue may still be reading its result.
+    if (waiters.some(({ isIdempotent }) => isIdempotent) && this.isHindered(node, calledAt)) return;
+    this.#broken('maxWaiters', `${name} has waited behind ${waiters.length} callers of its process`);
+  }
+
+  /**
+   * A node's callers of a plain lock share one place in the store, unless they're fair. So they enter in order, and one
+   * at a time even if the store has lost their lock.
+   *
+   * @param {Call} call
+   * @param {number} token
+   */
+  #checkLocalQueue(call, token) {
+    const { name, node, key } = call;
+    for (const other of this.#open) {
+      if (other === call || other.node !== node || other.key !== key || other.options.fair || other.outer) continue;
+      // The first attempt of an idempotent call is a command of its own, which a fault lets later ones overtake.
+      const mayBeReordered = this.#hasLostScripts || this.isHindered(node, Math.min(call.calledAt, other.calledAt));
+      if ((call.isIdempotent || other.isIdempotent) && mayBeReordered) continue;
+      if (other.lock && this.held.has(other.lock) && isStillOurs(other.lock)) {
+        this.#broken('local overlap', `${name} has "${key}" beside ${other.name}`);
+      }
+      const isPassed = other.isInLine && other.number < call.number && this.waiting.has(other);
+      if (isPassed && mayQueue(other) && mayQueue(call)) other.passedBy.push({ name, token });
     }
   }
 
@@ -146,20 +196,21 @@ export class WaitingRules {
   }
 
   /** @param {Call} call */
-  #deadlineOf({ node, options: { wait }, outer, calledAt, abortedAt = Infinity }) {
+  #deadlineOf({ node, options: { wait }, outer, calledAt, isIdempotent, abortedAt = Infinity }) {
     const isHindered = this.isHindered(node, calledAt);
     // A single attempt is retried after a fault.
     const waitMs = wait > 0 ? wait + GRACE_MS : isHindered ? 4 * COMMAND_TIMEOUT_MS : AFTERMATH_MS;
     // A nested call that gives up may be the last to leave the lock, and then releases it.
     const releaseMs = outer && isHindered ? COMMAND_TIMEOUT_MS : 0;
-    return Math.min(calledAt + waitMs, abortedAt, this.closedAt.get(node) ?? Infinity) + releaseMs;
+    // `wait` limits only the time in the queue. The read of a result is retried like a single attempt.
+    const readMs = isIdempotent && isHindered ? 4 * COMMAND_TIMEOUT_MS : 0;
+    return Math.min(calledAt + waitMs, abortedAt, this.closedAt.get(node) ?? Infinity) + releaseMs + readMs;
   }
 
   /** @param {Call} one @param {Call} other */
   #isAhead(one, other) {
     if (one.queuedAfter === undefined) return false;
-    // If the server has lost a script, the client resends the command, which then arrives after later ones.
-    const isInOrder = one.node === other.node && !this.#faults.some(({ kind }) => kind === 'server forgets scripts');
+    const isInOrder = one.node === other.node && !this.#hasLostScripts;
     return (isInOrder ? one.number : one.queuedAfter) < other.number;
   }
 
@@ -181,7 +232,8 @@ export class WaitingRules {
       LOCK_SHUTDOWN: this.closedAt.has(node),
       // A nested call asked for an upgrade, or for more permits than exist.
       LOCK_ARGUMENT: call.around.map(permitsOf).some((held) => share.permits > Math.max(held, share.limit - held)),
-      LOCK_LOST: outer?.lost !== undefined,
+      // An idempotent call can lose its lock while it looks for a result, before its work.
+      LOCK_LOST: call.isIdempotent ? this.#mayLosePlace(call) || this.closedAt.has(node) : outer?.lost !== undefined,
       // A caller with a long wait and a place in the queue retries instead.
       LOCK_UNAVAILABLE: this.isHindered(node, calledAt) && (wait < LONG_WAIT_MS || isCrowded || extendsLease),
     };
@@ -216,6 +268,11 @@ export class WaitingRules {
     return Math.max(this.#cutUntil, ...this.#hinderedUntil.values(), ...expiries);
   }
 
+  /** If the server has lost a script, the client resends the command, which then arrives after later ones. */
+  get #hasLostScripts() {
+    return this.#faults.some(({ kind }) => kind === 'server forgets scripts');
+  }
+
   get #faults() {
     return this.world.plan.faults.filter(({ at }) => at <= this.world.scheduler.now);
   }
@@ -224,6 +281,11 @@ export class WaitingRules {
   #broken(kind, what) {
     this.world.violated(new Violation(kind, what));
   }
+}
+
+/** Whether a call makes more than a single attempt. @param {Call} call */
+function mayQueue({ options: { wait, maxWaiters } }) {
+  return wait > 0 && maxWaiters !== 0;
 }
 
 /** The permits of a lock's hold, which a downgrade lowers. @param {import('nestjs-redis-lock').LockHandle} lock */

@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { CAMPAIGN_SEED } from '../../support/seed.js';
 import type { Patch } from '../history/patched-copy.js';
-import { testMutant } from '../history/test-mutant.js';
 import { shareOf, simulateSeeds } from './simulate.js';
+import { testDetection } from './test-detection.js';
 
-const MIXED = ['--calls', 'mixed', '--json'];
+const MIXED = ['--calls', 'mixed'];
 
 const before = (find: string, code: string): Patch => ({ find, put: `${code} ${find}` });
 const onAcquire = (code: string): Patch => before('if (share ? this.holds.find(key) : this.shares.has(key))', code);
@@ -16,47 +16,47 @@ const MUTANTS: [fault: string, patch: Patch, violation: RegExp][] = [
   [
     'gives a held lock to a second caller',
     { find: 'if (!hold && this.queues.size(key) === 0)', put: 'if (this.queues.size(key) === 0)' },
-    /: overlap: /,
+    /^overlap: /,
   ],
-  ['frees a lock for every caller', onAcquire('this.holds.remove(key);'), /: overlap: /],
+  ['frees a lock for every caller', onAcquire('this.holds.remove(key);'), /^overlap: /],
   [
     'mints a smaller token',
     {
       find: 'makeOwner(key, { member, leaseMs }) { const token =',
       put: 'makeOwner(key, { member, leaseMs }) { const token = (/[369]$/.test(member) ? -1e9 : 0) +',
     },
-    /: order: /,
+    /^order: /,
   ],
   [
     'serves the last waiter first',
     { find: 'byArrival.set(waiter, place)', put: 'byArrival.set(waiter, -place)' },
-    /: fairness: /,
+    /^fairness: /,
   ],
   [
     'frees a lock that it reports as kept',
     { find: 'expiresAt: leaseNow() + cooldownMs', put: 'expiresAt: leaseNow()' },
-    /: minHold: /,
+    /^minHold: /,
   ],
   [
     'forgets its waiters',
     before('const holder = hold ?? this.grantNext(key, member);', 'this.queues.drop(key, member);'),
-    /: (liveness|fairness): /,
+    /^(liveness|fairness): /,
   ],
-  ['sends no grants', { find: 'this.inboxes.notify({ key, member, token });', put: '' }, /: free key: /],
-  ['releases nothing', onRelease("return { status: 'released' };"), /: (free key|liveness|left behind): /],
+  ['sends no grants', { find: 'this.inboxes.notify({ key, member, token });', put: '' }, /^free key: /],
+  ['releases nothing', onRelease("return { status: 'released' };"), /^(free key|liveness|left behind): /],
   [
     'leaves a queue behind',
     onRelease(
       'if (!share && token === undefined) queueMicrotask(() => this.queues.join(key, `left-${member}`, {}, () => 1));',
     ),
-    /: left behind: /,
+    /^left behind: /,
   ],
-  ['lets everybody share', withLimit('Infinity'), /: overlap: /],
-  ['has one permit too many', withLimit('(limit === 3 ? 4 : limit)'), /: overlap: .* "pool"/],
+  ['lets everybody share', withLimit('Infinity'), /^overlap: /],
+  ['has one permit too many', withLimit('(limit === 3 ? 4 : limit)'), /^overlap: .* "pool"/],
   [
     'lets readers in beside a writer',
     withLimit('(limit > 3 && permits === 1 ? 2 * limit : limit)'),
-    /: (overlap|order): .* "doc"/,
+    /^(overlap|order): .* "doc"/,
   ],
   [
     'shortens the leases of other holders',
@@ -64,7 +64,7 @@ const MUTANTS: [fault: string, patch: Patch, violation: RegExp][] = [
       holder.expiresAt = Math.min(holder.expiresAt, leaseNow() + leaseMs / 2);
       this.shares.scheduleExpiry(key, holder);
     }`),
-    /: (overlap|fairness): /,
+    /^(overlap|fairness): /,
   ],
   [
     'lets small requests pass the queue',
@@ -72,16 +72,16 @@ const MUTANTS: [fault: string, patch: Patch, violation: RegExp][] = [
       find: 'if (this.queues.size(key) === 0 && this.hasRoomFor(key, share))',
       put: 'if (this.hasRoomFor(key, share))',
     },
-    /: fairness: /,
+    /^fairness: /,
   ],
   [
     'keeps callers that leave the queue of a shared lock',
     onRelease("if (share && token === undefined) return { status: 'lost' };"),
-    /: (free key|liveness|left behind): /,
+    /^(free key|liveness|left behind): /,
   ],
 ];
 
-/** What the library does just beyond a limit that the rules allow for, and a seed in which that limit applies. */
+/** What the library does just beyond a limit that the rules allow for, and the seed to search from. */
 const BEYOND_LIMITS: [
   fault: string,
   find: string,
@@ -171,7 +171,7 @@ const BEYOND_LIMITS: [
     'is unfair between store faults',
     'byArrival.set(waiter, place)',
     'byArrival.set(waiter, -place)',
-    /: fairness: /,
+    /^fairness: /,
     51,
   ],
   [
@@ -181,12 +181,12 @@ const BEYOND_LIMITS: [
     /outlasts the command timeout/,
     3,
   ],
-  ['sets no cooldown', 'endOf(hold) - leaseNow(), minHoldMs - sinceMs', '0', /: minHold: /, 1],
+  ['sets no cooldown', 'endOf(hold) - leaseNow(), minHoldMs - sinceMs', '0', /^minHold: /, 1],
   [
     'frees another key when a lock is deleted',
     "if (!hold) this.grantNext(key); return { status: 'lost' };",
     "if (!hold && token) this.holds.remove(key === 'a' ? 'b' : 'a'); if (!hold) this.grantNext(key); return { status: 'lost' };",
-    /: overlap: /,
+    /^overlap: /,
     6,
   ],
   [
@@ -249,7 +249,7 @@ const BEYOND_LIMITS: [
     'calls a held lock lost when it is extended',
     'async extend(hold, leaseMs) {',
     "async extend(hold, leaseMs) { if (leaseMs < hold.settings.ttlMs) throw Object.assign(downgradeError('', 'not lost'), { code: 'LOCK_LOST' });",
-    /: not lost/,
+    /^not lost/,
     10,
   ],
   [
@@ -291,21 +291,21 @@ const BEYOND_LIMITS: [
     'is unfair before and after a deleted queue',
     'byArrival.set(waiter, place)',
     'byArrival.set(waiter, -place)',
-    /: fairness: /,
+    /^fairness: /,
     79,
   ],
   [
     'lets a single attempt pass the queue',
     'if (this.queues.size(key) === 0 && this.hasRoomFor(key, share))',
     'if ((!queue || this.queues.size(key) === 0) && this.hasRoomFor(key, share))',
-    /: fairness: /,
+    /^fairness: /,
     56,
   ],
   [
     'is unfair after the server has lost its scripts',
     'queue = canQueue ? { arrival: this.arrival ?? this.firstArrival,',
     'queue = canQueue ? { arrival: this.arrival ?? Math.floor(1e9 - at.monotonic),',
-    /: fairness: /,
+    /^fairness: /,
     289,
     'single',
   ],
@@ -313,7 +313,7 @@ const BEYOND_LIMITS: [
     'sets no cooldown if a nested call leaves last',
     'return this.release(hold);',
     'if (scope.parent) hold.minHoldMs = 0; return this.release(hold);',
-    /: minHold: /,
+    /^minHold: /,
     5,
   ],
   [
@@ -327,7 +327,7 @@ const BEYOND_LIMITS: [
     'renews a deleted lock',
     'if not held then return -1 end length =',
     'if not held then return tonumber(length) end length =',
-    /: overlap: /,
+    /^overlap: /,
     274,
     'single',
   ],
@@ -335,7 +335,7 @@ const BEYOND_LIMITS: [
     'keeps the members hash of a deleted lock for too long',
     "redis.call('PEXPIRE', KEYS[members], ARGV[2])",
     "redis.call('PEXPIRE', KEYS[members], 8000)",
-    /: left behind: .*:members/,
+    /^left behind: .*:members/,
     3_315,
     'single',
   ],
@@ -343,29 +343,51 @@ const BEYOND_LIMITS: [
     'blames the connection for the extension of a lock that was lost without a shutdown',
     'else lease.onRenewed(sentAt, leaseMs, reply);',
     "else lease.onRenewed(sentAt, leaseMs, reply); if (hold.isLost && hold.checkLoss().reason !== 'shutdown') await this.deps.withCommandTimeout(key.text, new Promise(() => {}));",
-    /: error: .* gets LockUnavailableError/,
+    /^error: .* gets LockUnavailableError/,
     1,
+  ],
+];
+
+/** What the first attempt of an idempotent call does wrong beside plain calls, and the rule that this must break. */
+const CLAIMS: [fault: string, patch: Patch, violation: RegExp][] = [
+  [
+    'queues behind later callers when it fails',
+    {
+      find: 'else request.listEntry = requests.add(request, overtaken?.listEntry);',
+      put: 'else request.listEntry = requests.add(request);',
+    },
+    /^fairness: /,
+  ],
+  [
+    "doesn't keep the callers of its process out",
+    { find: 'const leads = !request.settings.fair && !this.admission.isHeld;', put: 'const leads = false;' },
+    /^local overlap: /,
+  ],
+  [
+    "doesn't count as a waiter after it has failed",
+    { find: 'onClaimRefused(claim, reason) { this.claim = undefined;', put: 'onClaimRefused(claim, reason) {' },
+    /^maxWaiters: /,
   ],
 ];
 
 describe('A simulation with mixed calls', () => {
   test(`finds no broken rule in ${shareOf(100)} seeds`, async () => {
-    const { code, figures } = await simulateSeeds(CAMPAIGN_SEED, shareOf(100), ...MIXED);
+    const { code, figures } = await simulateSeeds(CAMPAIGN_SEED, shareOf(100), ...MIXED, '--json');
     expect({ code, broken: figures['broken rules']?.details }).toEqual({ code: 0, broken: [] });
     expect(figures['acquisitions']?.value).toBeGreaterThan(shareOf(3_000));
   }, 600_000);
 
   for (const [fault, patch, violation] of MUTANTS) {
-    testMutant(`detects a store that ${fault}`, patch, async (copy) => {
-      const { figures } = await simulateSeeds(1, 300, ...MIXED, '--topology', 'memory', '--library', copy.folder);
-      expect(figures['broken rules']?.details).toEqual([expect.stringMatching(violation)]);
-    });
+    const flags = [...MIXED, '--topology', 'memory'];
+    testDetection(`detects a store that ${fault}`, patch, violation, { seed: 1, flags });
+  }
+
+  for (const [fault, patch, violation] of CLAIMS) {
+    testDetection(`detects a claim that ${fault}`, patch, violation, { seed: 1, flags: MIXED });
   }
 
   for (const [fault, find, put, violation, seed, topology = 'memory'] of BEYOND_LIMITS) {
-    testMutant(`detects a library that ${fault}`, { find, put }, async (copy) => {
-      const { figures } = await simulateSeeds(seed, 300, ...MIXED, '--topology', topology, '--library', copy.folder);
-      expect(figures['broken rules']?.details).toEqual([expect.stringMatching(violation)]);
-    });
+    const flags = [...MIXED, '--topology', topology];
+    testDetection(`detects a library that ${fault}`, { find, put }, violation, { seed, flags });
   }
 });
