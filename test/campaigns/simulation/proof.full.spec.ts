@@ -1,4 +1,5 @@
 import { describe } from '@jest/globals';
+import { planOf } from '../../../scripts/simulate/plan.mjs';
 import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
 import { RULES, type Rule } from '../history/rules.js';
 import { testDetection } from './test-detection.js';
@@ -15,7 +16,6 @@ const proofs: Proof[] = [
   { ...RULES.onlyOwnersRelease, violation: 'overlap' },
   { ...RULES.onlyOwnersReleaseAlone, seed: 89, violation: 'overlap' },
   { ...RULES.leaseEnds, seed: 61, violation: 'overlap' },
-  { ...RULES.leaseCountsFromBefore, seed: 329, violation: 'overlap' },
   { ...RULES.freshMembers, seed: 3, violation: 'overlap' },
   { ...RULES.grantGivesNoTime, violation: 'overlap' },
   {
@@ -109,4 +109,9 @@ describe('The simulation detects a library that lacks this rule:', () => {
   for (const { rule, patch, topology = 'single', seed = 1, violation } of proofs) {
     testDetection(rule, patch, new RegExp(`^${violation}: `), { seed, flags: ['--topology', topology] });
   }
+
+  // Few plans have replies that take as long as a lease.
+  const slow = { ms: 3_000, clients: 3, callers: 1, keys: 1, ttls: [200], slow: 0.3, slowMs: 300, faults: [] };
+  const plan = { ...planOf(1, 'single'), ...slow, operations: ['long', 'fixed'] };
+  testDetection(RULES.leaseCountsFromBefore.rule, RULES.leaseCountsFromBefore.patch, /^overlap: /, { plan });
 });
