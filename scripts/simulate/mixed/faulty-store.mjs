@@ -48,7 +48,8 @@ export function faultyStore(world, name, inner) {
     return reply;
   };
   const { answers } = inner;
-  const finish = answers.finish?.bind(answers);
+  /** The public types leave this out. @type {typeof answers.keep | undefined} */
+  const finish = Reflect.get(answers, 'finish')?.bind(answers);
   /** @type {FaultyStore} */
   const store = {
     acquire(command) {
@@ -72,7 +73,7 @@ export function faultyStore(world, name, inner) {
     answers: {
       read: (key) => send(key, () => answers.read(key)),
       keep: (command) => send(command.key, () => answers.keep(command)),
-      ...(finish && { finish: (command) => send(command.key, () => finish(command)) }),
+      ...(finish && { finish: /** @type {typeof finish} */ ((command) => send(command.key, () => finish(command))) }),
     },
     holders: (key) => inner.holders(key),
     inspect: (key) => inner.inspect(key),
