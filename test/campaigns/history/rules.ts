@@ -18,8 +18,8 @@ export const RULES = {
   onlyOwnersReleaseAlone: {
     rule: 'a release ends only the hold of its owner, even without waiters',
     patch: {
-      find: 'if fields[1] == hold and not fields[2] then',
-      put: 'if fields[1] and not fields[2] then',
+      find: 'return fields[1] == hold and not fields[2]',
+      put: 'return fields[1] and not fields[2]',
     },
   },
   leaseEnds: {
@@ -39,8 +39,8 @@ export const RULES = {
   freshMembers: {
     rule: 'every acquisition has a fresh member',
     patch: {
-      find: 'const newMember = () => `${memberPrefix}${++this.members}`',
-      put: 'const newMember = () => `${memberPrefix}1`',
+      find: 'memberPrefix}${++this.members}`',
+      put: 'memberPrefix}1`',
     },
   },
   grantGivesNoTime: {

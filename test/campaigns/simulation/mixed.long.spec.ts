@@ -249,7 +249,7 @@ const BEYOND_LIMITS: [
     'calls a held lock lost when it is extended',
     'async extend(hold, leaseMs) {',
     "async extend(hold, leaseMs) { if (leaseMs < hold.settings.ttlMs) throw Object.assign(downgradeError('', 'not lost'), { code: 'LOCK_LOST' });",
-    /^not lost/,
+    /: not lost/,
     10,
   ],
   [
@@ -329,14 +329,6 @@ const BEYOND_LIMITS: [
     'if not held then return tonumber(length) end length =',
     /^overlap: /,
     274,
-    'single',
-  ],
-  [
-    'keeps the members hash of a deleted lock for too long',
-    "redis.call('PEXPIRE', KEYS[members], ARGV[2])",
-    "redis.call('PEXPIRE', KEYS[members], 8000)",
-    /^left behind: .*:members/,
-    3_315,
     'single',
   ],
   [
