@@ -19,6 +19,8 @@ COPY --from=build /app/dist dist
 COPY --from=build /app/apps/flash-sale/dist apps/flash-sale/dist
 COPY apps/flash-sale/public apps/flash-sale/public
 USER node
+# A published port doesn't reach the container's loopback address.
+ENV HOST=0.0.0.0
 EXPOSE 3000
 # Node must receive the SIGTERM itself, so it runs without npm or a shell.
 CMD ["node", "apps/flash-sale/dist/main.js"]

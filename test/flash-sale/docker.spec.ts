@@ -53,6 +53,11 @@ describe('The Dockerfile', () => {
     expect(paths.filter((path) => !here(path.replace(/^\/app\//, '')))).toEqual([]);
   });
 
+  test('opens the app to the ports that a container publishes', () => {
+    const [, HOST] = /^ENV HOST=(.+)$/m.exec(dockerfile) ?? [];
+    expect(readConfig({ HOST }).HOST).toBe('0.0.0.0');
+  });
+
   test('copies every part of the app except its sources', () => {
     const sources = ['Dockerfile', 'node_modules', 'src', 'test', 'tsconfig.json', 'tsconfig.page.json'];
     const needed = readdirSync(new URL('apps/flash-sale', root)).filter(

@@ -1,11 +1,11 @@
-import { networkInterfaces } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
 import { createConnection, type Connection } from 'mysql2/promise';
 import { createLockClient } from 'nestjs-redis-lock';
 import { Child } from '../../testkit/child.mjs';
+import { startNode } from '../../testkit/sale/node.mjs';
 import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../testkit/servers/index.mjs';
-import { describeWithServers } from '../support/redis.js';
+import { describeIf, describeWithServers } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 
 const main = fileURLToPath(new URL('../../apps/flash-sale/dist/main.js', import.meta.url));
@@ -74,12 +74,30 @@ describeWithServers('A node', () => {
     expect(node.output).not.toContain('MEMORY_STORE_IN_PRODUCTION');
   });
 
-  test('describes its routes with their requests and responses, over IPv4 and IPv6', async () => {
+  describeIf(process.platform === 'linux', 'second loopback address')('listens', () => {
+    /** The addresses at which the node responds. One that listens on all interfaces responds at both. */
+    async function addressesOf(port: unknown): Promise<string[]> {
+      const hosts = ['127.0.0.1', '127.0.0.2'];
+      const results = await Promise.allSettled(hosts.map((host) => health(`http://${host}:${String(port)}`, 'live')));
+      return hosts.filter((_, index) => results[index]?.status === 'fulfilled');
+    }
+
+    test.each([
+      ['', '127.0.0.1'],
+      ['127.0.0.2', '127.0.0.2'],
+    ])('with HOST=%s only on %s, and logs that', async (HOST, address) => {
+      const [, logged, port] = await start({ HOST }).printed(/Listening on http:\/\/(\S+):(\d+)/);
+      expect([logged, await addressesOf(port)]).toEqual([address, [address]]);
+    });
+
+    test('only on 127.0.0.1 in the demo, whatever HOST is', async () => {
+      const node = await startNode('demo', { REDIS_URL: redis.url, DATABASE_URL: mariadb.url, HOST: '127.0.0.2' });
+      expect(await addressesOf(node.port).finally(() => node.stop())).toEqual(['127.0.0.1']);
+    });
+  });
+
+  test('describes its routes with their requests and responses', async () => {
     const { url } = await startListening();
-    const hasIpv6 = Object.values(networkInterfaces())
-      .flat()
-      .some((each) => each?.address === '::1');
-    expect((await fetch(`${hasIpv6 ? url.replace('127.0.0.1', '[::1]') : url}/api`)).status).toBe(200);
     const { paths, components, tags } = (await (await fetch(`${url}/api-json`)).json()) as Record<string, object>;
     const first = ['Seckill', 'Orders', 'Stock', 'Report'];
     expect(tags).toMatchObject(first.map((name) => ({ name })));

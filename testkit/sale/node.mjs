@@ -16,6 +16,9 @@ const app = fileURLToPath(new URL('../../apps/flash-sale/dist/main.js', import.m
  * @property {number} gateStock the stock that remains at the gate
  */
 
+/** Overrides the shell's `HOST`, because the app lets anyone who can reach it order as any user. */
+const HOST = '127.0.0.1';
+
 /** One process of the built app, standing in for a separate machine. It keeps its port across restarts. */
 export class SaleNode extends ServerProcess {
   /**
@@ -31,12 +34,13 @@ export class SaleNode extends ServerProcess {
   }
 
   get url() {
-    return `http://localhost:${this.port}`;
+    return `http://${HOST}:${this.port}`;
   }
 
   /** @override */
   command() {
-    const env = { ...this.env, NODE_NAME: this.name, PORT: String(this.port), NO_COLOR: '1', FORCE_COLOR: undefined };
+    const address = { HOST, PORT: String(this.port) };
+    const env = { ...this.env, ...address, NODE_NAME: this.name, NO_COLOR: '1', FORCE_COLOR: undefined };
     return { program: process.execPath, args: [app], ready: /Listening on http/, env };
   }
 
