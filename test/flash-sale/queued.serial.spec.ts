@@ -128,12 +128,27 @@ describeWithServers('the queued route', () => {
   });
 
   describe('after a fault', () => {
-    test("reduces the gate's stock for an order placed through another route", async () => {
+    test('learns the stock and the buyer of an order placed through another route', async () => {
       const voucherId = await sale.newVoucher();
-      expect((await sale.app.buy(voucherId, '', 7)).status).toBe(201);
+      const { orderId } = (await sale.app.buy(voucherId, '', 7)).body;
       await waitFor(async () => (await sale.books(voucherId)).gateStock === 9);
-      const { orderId } = (await sale.buy(voucherId, 7)).body;
-      expect(await sale.settled(orderId)).toMatchObject({ status: 'refused', reason: 'User has already purchased' });
+      const refusal = { status: 400, message: 'User has already purchased', body: { orderId } };
+      expect(await sale.buy(voucherId, 7, sale.other)).toMatchObject(refusal);
+    });
+
+    test('learns such a buyer while a queued order makes the two stocks equal', async () => {
+      const voucherId = await sale.newVoucher();
+      const queue = sale.app.app.get<OrdersQueue>(getQueueToken(ORDERS));
+      await queue.pause();
+      try {
+        await sale.buy(voucherId, 8);
+        const { orderId } = (await sale.app.buy(voucherId, '', 7)).body;
+        await waitFor(() => sale.app.redis.hexists(`sale:{sale}:buyers:${voucherId}`, '7'));
+        expect(await sale.buy(voucherId, 7)).toMatchObject({ status: 400, body: { orderId } });
+      } finally {
+        await queue.resume();
+      }
+      await waitFor(async () => (await sale.books(voucherId)).gateStock === 8);
     });
 
     test('processes other orders while some wait for the locks of a dead worker', async () => {
@@ -164,9 +179,11 @@ describeWithServers('the queued route', () => {
 
     test('returns no extra stock when the database refuses an order', async () => {
       const voucherId = await sale.newVoucher({ stock: 2 });
-      // The gate doesn't know of it, and the stock doesn't tell.
-      await sale.app.orders.insert({ userId: 7, voucherId });
+      const lock = await sale.app.app.get(LockService).acquire(`order:7:${voucherId}`);
       const { orderId } = (await sale.buy(voucherId, 7)).body;
+      // Another order overtakes the queued one, and the stock doesn't tell.
+      await sale.app.orders.insert({ userId: 7, voucherId });
+      await lock.release();
       expect(await sale.settled(orderId)).toEqual({ orderId, status: 'refused', reason: 'User has already purchased' });
       await waitFor(async () => (await sale.books(voucherId)).gateStock === 2);
       expect(await sale.books(voucherId)).toMatchObject({ stock: 2, orders: 1, reserved: 0 });
@@ -226,13 +243,15 @@ describeWithServers('the queued route', () => {
       expect(expiries.filter((seconds) => seconds === NEVER)).toEqual([]);
     });
 
-    test('opens no gate for a reconciler with a stale token', async () => {
+    test('changes no gate for a reconciler with a stale token', async () => {
       const voucherId = await sale.newVoucher({ stock: 1 });
       const gate = sale.app.app.get(Gate);
       const voucher = await sale.app.vouchers.findOneByOrFail({ id: voucherId });
       expect(await gate.close(voucherId, 1)).toBe(false);
       await gate.open({ voucher, stock: 100, buyers: new Map(), settled: [] }, 1);
+      await gate.addBuyers(voucherId, new Map([[7, 'cancelled']]), 1);
       expect(await sale.books(voucherId)).toMatchObject({ gate: 'open', gateStock: 1 });
+      expect((await sale.buy(voucherId, 7)).status).toBe(202);
     });
   });
 });

@@ -48,6 +48,25 @@ redis.call('HSET', KEYS[1], 'stock', ARGV[2])
 return 1`;
 
 /**
+ * Adds buyers to a gate, unless a later holder of the lock has rebuilt it.
+ *
+ * KEYS: the gate, its buyers. ARGV: fencing token, and pairs of user and order. Returns 1, or 0 if nothing changed.
+ */
+const ADD_BUYERS = /* lua */ `
+local fence = redis.call('HGET', KEYS[1], 'fence')
+if not fence or tonumber(fence) > tonumber(ARGV[1]) or redis.call('EXISTS', KEYS[2]) == 0 then return 0 end
+redis.call('HSET', KEYS[2], (table.unpack or unpack)(ARGV, 2))
+return 1`;
+
+/**
+ * Reads a gate's buyers and the reservations at the same moment.
+ *
+ * KEYS: its buyers, all reservations. Returns the number of buyers without the field `none`, and the reservations.
+ */
+const COUNT_BUYERS = /* lua */ `
+return { redis.call('HLEN', KEYS[1]) - 1, redis.call('ZRANGE', KEYS[2], 0, -1) }`;
+
+/**
  * Opens a gate that was closed with the same fencing token, and removes the settled reservations. If the server has
  * restarted since, the gate stays closed, because the server may have lost data that was counted.
  *
@@ -78,6 +97,8 @@ declare module 'ioredis' {
     closeGate(...args: (string | number)[]): Result<0 | 1, Context>;
     openGate(...args: (string | number)[]): Result<0 | 1, Context>;
     lowerGate(...args: (string | number)[]): Result<0 | 1, Context>;
+    addBuyers(...args: (string | number)[]): Result<0 | 1, Context>;
+    countBuyers(...keys: string[]): Result<[buyers: number, reserved: string[]], Context>;
   }
 }
 
@@ -87,4 +108,6 @@ export const scripts = {
   closeGate: { numberOfKeys: 1, lua: CLOSE },
   openGate: { numberOfKeys: 6, lua: OPEN },
   lowerGate: { numberOfKeys: 1, lua: LOWER },
+  addBuyers: { numberOfKeys: 2, lua: ADD_BUYERS },
+  countBuyers: { numberOfKeys: 2, lua: COUNT_BUYERS },
 };

@@ -2,6 +2,7 @@ import { Injectable, Logger } from '@nestjs/common';
 import { ReplyError } from 'ioredis';
 import type { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import type { Refusal } from '../seckill/refusal.js';
+import { parseReservation } from './reservation.js';
 import { SaleRedis } from './sale-redis.js';
 
 export type ReserveResult =
@@ -10,18 +11,28 @@ export type ReserveResult =
   | { readonly outcome: Refusal; readonly orderId?: string }
   | { readonly outcome: 'closed' };
 
+/** The id of each user's order or reservation. */
+type Buyers = ReadonlyMap<number, string>;
+
 /** The state with which a gate opens. */
 export interface GateState {
   readonly voucher: SeckillVoucher;
   /** The vouchers that are neither sold nor reserved. */
   readonly stock: number;
-  /** The id of each user's order or reservation. */
-  readonly buyers: ReadonlyMap<number, string>;
+  readonly buyers: Buyers;
   /** Reservations that have become an order or a refusal. */
   readonly settled: readonly string[];
 }
 
 const BUYERS_PER_BATCH = 1_000;
+
+/** Yields the arguments of one HSET after another. */
+function* inBatches(buyers: Buyers): Generator<(number | string)[]> {
+  const fields = [...buyers].flat();
+  for (let from = 0; from < fields.length; from += 2 * BUYERS_PER_BATCH) {
+    yield fields.slice(from, from + 2 * BUYERS_PER_BATCH);
+  }
+}
 
 /**
  * Decides in Redis alone which users get a voucher, so that only their requests reach the database. A gate opens with
@@ -76,6 +87,20 @@ export class Gate {
     await this.redis.client.lowerGate(this.gateKey(voucher.id), fencingToken, voucher.stock);
   }
 
+  /** Returns the voucher's reservations, and how many other buyers the gate knows. */
+  async countBuyers(voucherId: number): Promise<{ reserved: string[]; others: number }> {
+    const [buyers, all] = await this.redis.client.countBuyers(this.buyersKey(voucherId), this.redis.key('reserved'));
+    const reserved = all.filter((id) => parseReservation(id).voucherId === voucherId);
+    return { reserved, others: buyers - reserved.length };
+  }
+
+  /** Makes the gate refuse these users, without closing it. */
+  async addBuyers(voucherId: number, buyers: Buyers, fencingToken: number): Promise<void> {
+    for (const batch of inBatches(buyers)) {
+      await this.redis.client.addBuyers(this.gateKey(voucherId), this.buyersKey(voucherId), fencingToken, ...batch);
+    }
+  }
+
   /** Removes the gate of a deleted voucher. */
   async remove(voucherId: number): Promise<void> {
     const { client } = this.redis;
@@ -93,9 +118,7 @@ export class Gate {
   async open({ voucher, stock, buyers, settled }: GateState, fencingToken: number): Promise<void> {
     const { id, total, begin, end } = voucher;
     const newBuyers = this.redis.key(`buyers:${id}:${fencingToken}`);
-    const fields = [...buyers].flat();
-    for (let from = 0; from < fields.length; from += 2 * BUYERS_PER_BATCH) {
-      const batch = fields.slice(from, from + 2 * BUYERS_PER_BATCH);
+    for (const batch of inBatches(buyers)) {
       await this.redis.client
         .multi()
         .hset(newBuyers, ...batch)

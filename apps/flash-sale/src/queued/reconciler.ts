@@ -4,7 +4,7 @@ import { Cron, CronExpression } from '@nestjs/schedule';
 import { InjectRepository } from '@nestjs/typeorm';
 import type { JobType } from 'bullmq';
 import { CronLocked, currentLock } from 'nestjs-redis-lock';
-import { In, MoreThan, Repository } from 'typeorm';
+import { In, IsNull, MoreThan, Not, Repository } from 'typeorm';
 import { isDuplicateKey } from '../database/duplicate-key.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
 import { refusals } from '../seckill/refusal.js';
@@ -47,8 +47,7 @@ export class Reconciler {
     for (const voucher of vouchers) {
       const gateStock = await this.gate.readStock(voucher);
       if (gateStock === undefined) closed.push(voucher);
-      // A voucher was sold without the gate's knowledge, for example by a worker whose job Redis has lost.
-      else if (gateStock > voucher.stock) await this.gate.lowerStock(voucher, fencingToken);
+      else if (gateStock > 0) await this.updateGate(voucher, gateStock, fencingToken);
     }
     await this.openGates(closed, fencingToken);
     const existing = new Set(vouchers.map(({ id }) => id));
@@ -80,6 +79,18 @@ export class Reconciler {
     for (const id of await this.reservations.listOlderThan(OVERDUE_MS, BATCH_SIZE)) {
       if (!(await this.queue.getJob(id))) await this.reservations.returnToOutbox(id);
     }
+  }
+
+  /** Tells an open gate what was sold without it: through another route, or by a worker whose job Redis has lost. */
+  private async updateGate(voucher: SeckillVoucher, gateStock: number, fence: number): Promise<void> {
+    const { reserved, others } = await this.gate.countBuyers(voucher.id);
+    // Compares buyers, because the stock hides such an order while reservations are on their way to the database.
+    const where = { voucherId: voucher.id, buyerId: Not(IsNull()), id: Not(In(reserved)) };
+    if ((await this.orders.countBy(where)) !== others) {
+      const orders = await this.orders.find({ select: { id: true, userId: true }, where });
+      await this.gate.addBuyers(voucher.id, new Map(orders.map(({ userId, id }) => [userId, id])), fence);
+    }
+    if (gateStock > voucher.stock) await this.gate.lowerStock(voucher, fence);
   }
 
   /** Closes the gates first, because anything sold during the count would be sold twice. */
