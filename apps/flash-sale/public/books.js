@@ -14,11 +14,14 @@ export function describeFault({ total, stock, orders }) {
   return stock < 0 ? `Oversold: ${text(orders)} orders, but the initial stock was ${text(total)}` : undefined;
 }
 
-/** @param {Books | undefined} books */
-export function showBooks(books) {
+/** @param {import('../src/page/reports.js').SaleReport} sale */
+export function showBooks({ books, away }) {
   const fault = books && describeFault(books);
   find('#headline').textContent = headline(books);
-  find('#verdict').textContent = fault ? `⚠ ${fault}` : balance(books);
+  const withoutBooks = away?.includes('The database')
+    ? 'What is on sale is unknown until the database answers.'
+    : 'There is nothing on sale.';
+  find('#verdict').textContent = fault ? `⚠ ${fault}` : books ? balance(books) : withoutBooks;
   find('#verdict').classList.toggle('trouble', fault !== undefined);
 }
 
@@ -35,10 +38,8 @@ function headline(books) {
   return `${text(total - left)} sold · ${left > 0 ? text(left) : 'none'} left`;
 }
 
-/** @param {Books | undefined} books */
-function balance(books) {
-  if (!books) return 'There is nothing on sale.';
-  const { total, stock, orders, reserved = 0 } = books;
+/** @param {Books} books */
+function balance({ total, stock, orders, reserved = 0 }) {
   const onTheirWay = reserved > 0 ? `. ${text(reserved)} more orders are on their way` : '';
   return `✓ The books balance: ${text(orders)} orders + ${text(stock)} in stock = ${text(total)}, the initial stock${onTheirWay}`;
 }

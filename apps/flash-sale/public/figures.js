@@ -62,7 +62,7 @@ export class Figures {
   add({ books, away }) {
     const nodes = [...this.nodes.values()];
     // Reports travel through Redis, so silence means nothing while Redis is unreachable.
-    if (away !== 'Redis') for (const node of nodes) node.silence++;
+    if (!away?.includes('Redis')) for (const node of nodes) node.silence++;
     const sum = (/** @type {Parameters<Node['rate']>[0]} */ count) =>
       nodes.reduce((total, node) => total + node.rate(count), 0);
     // Keep the last count of reservations while Redis is unreachable.

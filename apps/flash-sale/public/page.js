@@ -5,6 +5,7 @@ import { find, make, text } from './elements.js';
 import { Figures } from './figures.js';
 import { listen } from './live.js';
 import { showNodes } from './nodes.js';
+import { describeOutage } from './outage.js';
 import { describeSchedule } from './schedule.js';
 import { tellStory } from './story.js';
 
@@ -30,10 +31,10 @@ listen({
   sale: (sale) => {
     figures.add(sale);
     document.body.classList.remove('lost');
-    find('#connection').textContent = sale.away ? `${sale.away} doesn’t answer` : `Live from ${sale.node}`;
+    find('#connection').textContent = describeOutage(sale) ?? `Live from ${sale.node}`;
     document.body.dataset.buttons = String(sale.buttons);
     find('#schedule').textContent = describeSchedule(sale) ?? '';
-    showBooks(sale.books);
+    showBooks(sale);
     drawBooks(figures.points);
     showTiles();
     showNodes(figures.nodes, sale.node);

@@ -1,5 +1,6 @@
 import { describeFault } from './books.js';
 import { find, make, text } from './elements.js';
+import { describeOutage } from './outage.js';
 import { describeSchedule } from './schedule.js';
 
 /** The maximum number of lines in the story. */
@@ -20,7 +21,7 @@ let closedReports = 0;
  */
 export function tellStory({ nodes }, sale) {
   const { books, away } = sale;
-  update('servers', away ? `${away} doesn’t answer` : known.get('servers') && 'Redis and the database answer');
+  update('servers', describeOutage(sale) ?? (known.get('servers') && 'Redis and the database answer'));
   for (const [name, node] of nodes) {
     update(name, node.isGone ? `${name} is gone` : node.wasGone ? `${name} is back` : undefined);
   }

@@ -4,6 +4,7 @@ import { exhaustMap, map, merge, Observable, share, timer } from 'rxjs';
 import { Repository } from 'typeorm';
 import { OpenStreams } from '../http/open-streams.js';
 import { AppConfig } from '../config/app-config.js';
+import { ServerWatch } from '../outage/server-watch.js';
 import { BooksService } from '../queued/books.service.js';
 import { SaleRedis } from '../queued/sale-redis.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
@@ -21,6 +22,7 @@ export class LiveSale {
     private readonly books: BooksService,
     private readonly redis: SaleRedis,
     private readonly config: AppConfig,
+    private readonly watch: ServerWatch,
     streams: OpenStreams,
   ) {
     const sale = timer(0, POLL_INTERVAL_MS).pipe(
@@ -45,15 +47,23 @@ export class LiveSale {
     const { NODE_NAME: node, DEMO_CONTROL_URL } = this.config;
     const report = { node, buttons: DEMO_CONTROL_URL !== undefined };
     try {
-      const [newest] = await this.vouchers.find({ order: { id: 'DESC' }, take: 1 });
-      if (!newest) return report;
-      const books = await this.books.read(newest.id).catch(() => this.books.readFromDatabase(newest.id));
-      const now = new Date();
-      const beginsAt = now < newest.begin ? newest.begin.getTime() : undefined;
-      const endedAt = now >= newest.end ? newest.end.getTime() : undefined;
-      return { ...report, books, beginsAt, endedAt, away: 'gate' in books ? undefined : 'Redis' };
+      const sale = await this.watch.read('The database', () => this.readNewest());
+      const hasRedis = sale.books ? 'gate' in sale.books : !this.watch.isDown('Redis');
+      return { ...report, ...sale, away: hasRedis ? undefined : ['Redis'] };
     } catch {
-      return { ...report, away: 'The database' };
+      return { ...report, away: this.watch.isDown('Redis') ? ['Redis', 'The database'] : ['The database'] };
     }
+  }
+
+  private async readNewest(): Promise<Pick<SaleReport, 'books' | 'beginsAt' | 'endedAt'>> {
+    const [newest] = await this.vouchers.find({ order: { id: 'DESC' }, take: 1 });
+    if (!newest) return {};
+    const books = await this.watch
+      .read('Redis', () => this.books.read(newest.id))
+      .catch(() => this.books.readFromDatabase(newest.id));
+    const now = new Date();
+    const beginsAt = now < newest.begin ? newest.begin.getTime() : undefined;
+    const endedAt = now >= newest.end ? newest.end.getTime() : undefined;
+    return { books, beginsAt, endedAt };
   }
 }

@@ -9,7 +9,9 @@ export type ReserveResult =
   | { readonly outcome: 'reserved'; readonly orderId: string }
   /** With `purchased`, `orderId` is the user's existing order. */
   | { readonly outcome: Refusal; readonly orderId?: string }
-  | { readonly outcome: 'closed' };
+  | { readonly outcome: 'closed' }
+  /** Redis didn't reply. If the script ran, the user's next click finds the order. */
+  | { readonly outcome: 'unknown' };
 
 /** The id of each user's order or reservation. */
 type Buyers = ReadonlyMap<number, string>;
@@ -46,6 +48,7 @@ export class Gate {
 
   async reserve(voucherId: number, userId: number): Promise<ReserveResult> {
     const { client, runId } = this.redis;
+    if (runId === '') return { outcome: 'closed' };
     const keys = [
       this.gateKey(voucherId),
       this.buyersKey(voucherId),
@@ -56,8 +59,8 @@ export class Gate {
       const [outcome, orderId] = await client.reserveOrder(...keys, voucherId, userId, runId);
       return { outcome, orderId } as ReserveResult;
     } catch (error) {
-      // Nothing is sold without Redis. If the script ran before the failure, the user's next click finds the order.
-      if (error instanceof ReplyError) this.logger.warn(error);
+      if (!(error instanceof ReplyError)) return { outcome: 'unknown' };
+      this.logger.warn(error);
       return { outcome: 'closed' };
     }
   }

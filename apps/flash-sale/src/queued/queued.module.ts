@@ -4,6 +4,7 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { OpenStreams } from '../http/open-streams.js';
 import { AppConfig } from '../config/app-config.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
+import { retryStrategy } from '../redis/retry-strategy.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import { BooksService } from './books.service.js';
 import { ClosedGate } from './closed-gate.js';
@@ -26,8 +27,7 @@ import { SaleRedisModule } from './sale-redis.module.js';
       name: ORDERS,
       inject: [AppConfig],
       useFactory: ({ REDIS_URL, REDIS_PREFIX }: AppConfig) => ({
-        // By default, BullMQ waits up to 20 s before it reconnects.
-        connection: { url: REDIS_URL, retryStrategy: () => 1_000 },
+        connection: { url: REDIS_URL, retryStrategy },
         prefix: `${REDIS_PREFIX}:{sale}`,
         defaultJobOptions,
       }),

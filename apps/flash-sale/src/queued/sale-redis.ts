@@ -1,6 +1,7 @@
 import { Injectable, Logger, type OnApplicationShutdown } from '@nestjs/common';
 import { Redis } from 'ioredis';
 import { AppConfig } from '../config/app-config.js';
+import { retryStrategy } from '../redis/retry-strategy.js';
 import { scripts } from './gate.scripts.js';
 
 /** The Redis connection for the gates and the reservations. */
@@ -17,6 +18,7 @@ export class SaleRedis implements OnApplicationShutdown {
     this.prefix = `${REDIS_PREFIX}:{sale}`;
     this.client = new Redis(REDIS_URL, {
       scripts,
+      retryStrategy,
       // Commands in flight fail when the connection breaks. By default ioredis resends them, so they could run twice.
       maxRetriesPerRequest: 0,
       commandTimeout: 2_000,

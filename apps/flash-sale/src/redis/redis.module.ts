@@ -1,6 +1,7 @@
 import { Global, Logger, Module, type OnApplicationShutdown } from '@nestjs/common';
 import { Redis } from 'ioredis';
 import { AppConfig } from '../config/app-config.js';
+import { retryStrategy } from './retry-strategy.js';
 
 /** The connection for the app's own data in Redis. Its keys start with REDIS_PREFIX. */
 @Global()
@@ -9,7 +10,8 @@ import { AppConfig } from '../config/app-config.js';
     {
       provide: Redis,
       inject: [AppConfig],
-      useFactory: ({ REDIS_URL, REDIS_PREFIX }: AppConfig) => new Redis(REDIS_URL, { keyPrefix: `${REDIS_PREFIX}:` }),
+      useFactory: ({ REDIS_URL, REDIS_PREFIX }: AppConfig) =>
+        new Redis(REDIS_URL, { keyPrefix: `${REDIS_PREFIX}:`, retryStrategy }),
     },
   ],
   exports: [Redis],
