@@ -14,7 +14,7 @@ import { Control } from './control.mjs';
 import { watchCron, watchedSeconds } from './cron.mjs';
 import { ending, routeNames } from './ending.mjs';
 import { killRun } from './killed-run.mjs';
-import { runSale } from './sale.mjs';
+import { runSale, stockApiExamples } from './sale.mjs';
 import { startServers } from './servers.mjs';
 import { measureSpeed, turns } from './speed.mjs';
 import { measureTakeover } from './takeover.mjs';
@@ -70,6 +70,7 @@ async function startAndSell(servers, safetyNets, buttons = {}) {
   const nodes = await step(`${label}: starting 3 app nodes`, () => Nodes.start(3, env, cleanup));
   progress.tell(`Watch ${safetyNets === 'on' ? 'the remaining sales' : 'the first sales'} live: ${nodes.urls[0]}`);
   const where = { nodes, database };
+  if (buttons.DEMO_CONTROL_URL) await stockApiExamples(where, env);
   return { where, sales: await byEachRoute(label, (route) => runSale(route, where)) };
 }
 
@@ -123,7 +124,9 @@ try {
   if (broken.length > 0) process.exitCode = 1;
   if (json) console.log(JSON.stringify(results));
   if (staysOpen) {
-    console.error(`The sale's page is at ${url} and the lock dashboard at ${url}/locks, until you press Ctrl-C.`);
+    console.error(
+      `The sale's page is at ${url}, its routes at ${url}/api and the lock dashboard at ${url}/locks, until you press Ctrl-C.`,
+    );
     await open(url).catch(() => {}); // there may be no browser here
     setInterval(() => {}, 60_000); // keeps the process alive
   } else if (!json) {

@@ -1,3 +1,4 @@
+import { Redis } from 'ioredis';
 import { Clicks, pathOf } from '../../testkit/sale/clicks.mjs';
 import { until } from '../../testkit/until.mjs';
 import { connectionsPerNode, rush } from './crowd.mjs';
@@ -75,6 +76,18 @@ export async function newSale(where, stock) {
   const voucherId = await where.database.newVoucher(stock);
   await until('the gate is open', async () => (await booksOf(where, voucherId)).gate === 'open');
   return voucherId;
+}
+
+/**
+ * Stocks voucher 1 and product 1, which the examples at `/api` use. Call it before any other sale.
+ *
+ * @param {Where} where
+ * @param {{ REDIS_URL: string, REDIS_PREFIX: string }} env of the nodes
+ */
+export async function stockApiExamples(where, { REDIS_URL, REDIS_PREFIX }) {
+  await newSale(where, sale.stock);
+  const redis = new Redis(REDIS_URL);
+  await redis.set(`${REDIS_PREFIX}:product:1`, sale.stock).finally(() => redis.disconnect());
 }
 
 /** @param {Where} where @param {number} voucherId */

@@ -98,10 +98,7 @@ describeWithServers('A node', () => {
 
   test('describes its routes with their requests and responses', async () => {
     const { url } = await startListening();
-    const { paths, components, tags } = (await (await fetch(`${url}/api-json`)).json()) as Record<string, object>;
-    const first = ['Seckill', 'Orders', 'Stock', 'Report'];
-    expect(tags).toMatchObject(first.map((name) => ({ name })));
-    for (const name of first) expect(JSON.stringify(paths)).toContain(`"tags":["${name}"]`);
+    const { paths, components } = (await (await fetch(`${url}/api-json`)).json()) as Record<string, object>;
     expect(paths).toMatchObject({
       '/payments/callback': {
         post: {

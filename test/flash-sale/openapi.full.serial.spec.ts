@@ -10,6 +10,7 @@ import { Child } from '../../testkit/child.mjs';
 import { Cleanup } from '../../testkit/cleanup.mjs';
 import { describeWithBrowser } from '../dashboard/support/browser.js';
 import { describeWithMariadb } from '../support/redis.js';
+import { authorize, execute } from './support/swagger-ui.js';
 import { useNodes } from './support/use-nodes.js';
 
 const REPO = join(import.meta.dirname, '../..');
@@ -55,10 +56,22 @@ describeWithMariadb("The app after a plain `nest build` in a path that isn't ASC
     });
   });
 
+  const routes = () =>
+    Object.values(document.paths).flatMap(({ get, post, put }) => [get, post, put].filter((route) => !!route));
+
+  test('gives every route a summary, a success and its refusals, in a described group, with the sale first', () => {
+    const groups = document.tags?.filter(({ description }) => description).map(({ name }) => name) ?? [];
+    expect(groups.slice(0, 2)).toEqual(['Sale', 'Queued sale']);
+    expect(new Set(routes().flatMap(({ tags }) => tags))).toEqual(new Set(groups));
+    const incomplete = routes().filter(({ summary, responses, tags }) => {
+      const [success = '', ...refusals] = Object.keys(responses);
+      return !summary || !success.startsWith('2') || (refusals.length === 0 && !tags?.includes('Monitoring'));
+    });
+    expect(incomplete).toEqual([]);
+  });
+
   test('has an example for every parameter', () => {
-    const parameters = Object.values(document.paths).flatMap(({ get, post, put }) =>
-      [get, post, put].flatMap((route) => route?.parameters ?? []),
-    );
+    const parameters = routes().flatMap((route) => route.parameters ?? []);
     expect(parameters.length).toBeGreaterThan(0);
     for (const parameter of parameters) expect(parameter).toHaveProperty('schema.example');
   });
@@ -71,10 +84,7 @@ describeWithMariadb("The app after a plain `nest build` in a path that isn't ASC
       await node(0).vouchers.query(await page.getByText(/^INSERT INTO/).innerText());
       const [command = '', ...args] = (await page.getByText(/^SET /).innerText()).split(' ');
       await node(0).redis.call(command, ...args);
-      await page.getByRole('button', { name: 'Authorize', exact: true }).click();
-      await page.locator('.modal-ux input').fill('7');
-      await page.locator('.modal-ux button.authorize').click();
-      await page.locator('.modal-ux button.btn-done').click();
+      await authorize(page, 7);
       for (const id of [
         'SeckillController_buy',
         'QueuedController_readBooks',
@@ -83,14 +93,16 @@ describeWithMariadb("The app after a plain `nest build` in a path that isn't ASC
         'LabelsController_print',
         'CatalogueController_replace',
       ]) {
-        const route = page.locator(`.opblock[id$="-${id}"]`);
-        await route.locator('.opblock-summary-control').click();
-        await route.getByRole('button', { name: 'Try it out' }).click();
-        await route.getByRole('button', { name: 'Execute' }).click();
-        const status = await route.locator('.live-responses-table tbody .response-col_status').innerText();
-        expect(`${id} ${status}`).toMatch(/ 20\d$/);
+        expect(`${id} ${await execute(page, id)}`).toMatch(/ 20\d$/);
       }
       expect(await node(0).orders.countBy({ userId: 7 })).toBe(1);
+    });
+
+    test('fits on a phone, also with a response', async () => {
+      const page = await browser.newPage({ viewport: { width: 390, height: 780 }, isMobile: true });
+      await page.goto(`${url}/api`);
+      await execute(page, 'RatesController_read');
+      expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(390);
     });
   });
 });

@@ -1,8 +1,10 @@
 import { Controller, Get } from '@nestjs/common';
-import { ApiOperation } from '@nestjs/swagger';
+import { ApiTags } from '@nestjs/swagger';
 import { HealthCheck, HealthCheckService, TypeOrmHealthIndicator, type HealthCheckResult } from '@nestjs/terminus';
 import { LockHealthIndicator } from 'nestjs-redis-lock/terminus';
+import { ApiRoute } from '../http/api-route.decorator.js';
 
+@ApiTags('Monitoring')
 @Controller('health')
 export class HealthController {
   constructor(
@@ -12,16 +14,14 @@ export class HealthController {
   ) {}
 
   @Get('live')
-  @ApiOperation({
-    summary: "Whether to restart this node. It checks no server, because a restart wouldn't bring a server back.",
-  })
+  @ApiRoute("Whether to restart this node. It checks no server, because a restart wouldn't bring a server back.")
   @HealthCheck()
   live(): Promise<HealthCheckResult> {
     return this.health.check([]);
   }
 
   @Get('ready')
-  @ApiOperation({ summary: 'Whether to send requests to this node.' })
+  @ApiRoute('Whether to send requests to this node.')
   @HealthCheck()
   ready(): Promise<HealthCheckResult> {
     return this.health.check([() => this.locks.isHealthy(), () => this.database.pingCheck('database')]);

@@ -1,7 +1,9 @@
 import { Controller, Get, Module, Req, Res } from '@nestjs/common';
+import { ApiTags } from '@nestjs/swagger';
 import { PrometheusExporter } from '@opentelemetry/exporter-prometheus';
 import { MeterProvider } from '@opentelemetry/sdk-metrics';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { ApiRoute } from '../http/api-route.decorator.js';
 
 const exporter = new PrometheusExporter({ preventServerStart: true });
 
@@ -9,9 +11,11 @@ const exporter = new PrometheusExporter({ preventServerStart: true });
 export const meterProvider = new MeterProvider({ readers: [exporter] });
 
 /** The endpoint for Prometheus. Restrict it in a real app, because lock names reveal details of your business. */
+@ApiTags('Monitoring')
 @Controller('metrics')
 class MetricsController {
   @Get()
+  @ApiRoute("Returns this node's lock metrics for Prometheus.")
   read(@Req() request: FastifyRequest, @Res() reply: FastifyReply): void {
     exporter.getMetricsRequestHandler(request.raw, reply.hijack().raw);
   }

@@ -1,0 +1,34 @@
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { Child } from '../../testkit/child.mjs';
+import { root } from '../../testkit/run.mjs';
+import { describeWithBrowser } from '../dashboard/support/browser.js';
+import { describeWithServers } from '../support/redis.js';
+import { authorize, execute } from './support/swagger-ui.js';
+
+const DEMO_TIMEOUT_MS = 300_000;
+
+describeWithServers('The demo with --open', () => {
+  let demo: Child;
+  let url = '';
+
+  beforeAll(async () => {
+    // With BROWSER, the desktop's browser stays closed.
+    const env = { PATH: process.env.PATH, HOME: process.env.HOME, BROWSER: 'true' };
+    demo = new Child(process.execPath, ['scripts/demo/index.mjs', '--open'], { cwd: root, env });
+    [, url = ''] = await demo.printed(/its routes at (\S+)/, DEMO_TIMEOUT_MS);
+  }, DEMO_TIMEOUT_MS);
+
+  afterAll(() => demo?.stop());
+
+  describeWithBrowser('at /api', (browser) => {
+    test('accepts the suggested order and deduction, and asks for no SQL', async () => {
+      const page = await browser.newPage();
+      await page.goto(url);
+      await page.getByText('enter a user id, such as 7').waitFor();
+      expect(await page.getByText('INSERT INTO').count()).toBe(0);
+      await authorize(page, 7);
+      expect(await execute(page, 'SeckillController_buy')).toBe('201');
+      expect(await execute(page, 'StockController_deduct')).toBe('200');
+    });
+  });
+});
