@@ -15,9 +15,11 @@ const patience = 1_000;
  * @param {import('../../testkit/sale/clicks.mjs').Route} route
  * @param {import('./sale.mjs').Where} where
  * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+ * @returns {Promise<string>} how the burst ended, for the user
  */
 export async function burst(route, where, cleanup) {
-  const path = pathOf(route, await newSale(where, stock));
+  const voucherId = await newSale(where, stock);
+  const path = pathOf(route, voucherId);
   const clicks = new Clicks(32);
   cleanup.add(() => clicks.close());
   let user = 0;
@@ -37,4 +39,5 @@ export async function burst(route, where, cleanup) {
   }
   while (waiting > 0) await sleep(100);
   clicks.close();
+  return `The burst for voucher ${voucherId} has stopped after its ${seconds} s`;
 }

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import type { AxeResults } from 'axe-core';
 import { createConnection, type Connection } from 'mysql2/promise';
 import type { BrowserContextOptions, Page } from 'playwright-core';
@@ -13,7 +13,7 @@ import { Cleanup } from '../../testkit/cleanup.mjs';
 import { createDatabase, type Database } from '../../testkit/sale/database.mjs';
 import { startNode } from '../../testkit/sale/node.mjs';
 import { Nodes } from '../../testkit/sale/nodes.mjs';
-import { startMariadb, startRedis, type RedisServer } from '../../testkit/servers/index.mjs';
+import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../testkit/servers/index.mjs';
 import { waitFor } from '../support/wait-for.js';
 import { describeWithBrowser } from '../dashboard/support/browser.js';
 import { describeWithServers, newRedis } from '../support/redis.js';
@@ -23,13 +23,14 @@ const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.mi
 describeWithServers("The sale's page", () => {
   const cleanup = new Cleanup();
   let redis: RedisServer;
+  let mariadb: MariadbServer;
   let database: Database;
   let sql: Connection;
   let env: Record<string, string>;
   let nodes: Nodes;
 
   beforeAll(async () => {
-    const mariadb = await startMariadb();
+    mariadb = await startMariadb();
     cleanup.add(() => mariadb.stop());
     redis = await startRedis({ args: ['--appendonly', 'yes', '--appendfsync', 'always'] });
     cleanup.add(() => redis.stop());
@@ -58,9 +59,13 @@ describeWithServers("The sale's page", () => {
     test('shows a burst as it happens, on all nodes', async () => {
       const page = await open();
       await page.getByText('There is nothing on sale.').waitFor();
+      await page.getByText('The bursts compare two routes').waitFor();
       await page.getByRole('button', { name: 'Start the burst' }).click();
+      await page.locator('#top').getByText('Users are arriving').waitFor();
       await storyOf(page).getByText('Users are arriving: the gate decides').waitFor();
-      await storyOf(page).getByText('Voucher 1 is on sale: 2,000 in stock').waitFor();
+      await storyOf(page)
+        .getByText(/^Voucher 1 is on sale: [\d,]+ of 2,000 left$/)
+        .waitFor();
       await page.getByRole('heading', { name: /^[1-9][\d,]* sold · [\d,]+ left$/ }).waitFor();
       await page.getByText(/^✓ The books balance: [1-9][\d,]* orders \+ [\d,]+ in stock = 2,000/).waitFor();
       for (const figure of ['Orders a second', 'Turned away a second', 'In the queue', 'Wait for a lock']) {
@@ -76,6 +81,25 @@ describeWithServers("The sale's page", () => {
           .waitFor();
       }
       expect(await page.locator('#books path.sum').getAttribute('d')).toMatch(/^M[\d.]+,12L[^M]+$/);
+      await storyOf(page).getByText('The burst for voucher 1 has stopped after its 15 s').waitFor({ timeout: 40_000 });
+      expect(await page.locator('#top').textContent()).not.toContain('Users are arriving');
+    });
+
+    test('tells a latecomer what is left, and never that a sold-out voucher is on sale', async () => {
+      const voucherId = await database.newVoucher(2);
+      const buy = (user: string) =>
+        fetch(`${nodes.urls[0]}/voucher-order/seckill/${voucherId}`, {
+          method: 'POST',
+          headers: { 'x-user-id': user },
+        });
+      await buy('1');
+      await storyOf(await open())
+        .getByText(`Voucher ${voucherId} is on sale: 1 of 2 left`)
+        .waitFor();
+      await buy('2');
+      const story = storyOf(await open());
+      await story.getByText(`Voucher ${voucherId} is sold out`).waitFor();
+      expect(await story.textContent()).not.toContain('on sale');
     });
 
     test("marks the line in the books chart as broken only when the books don't balance", async () => {
@@ -88,6 +112,8 @@ describeWithServers("The sale's page", () => {
       await page.getByText('⚠ The books are broken: 0 orders and 9 in stock, but the initial stock was 10').waitFor();
       expect(await broken.getAttribute('d')).toMatch(/^M\d/);
       await storyOf(page).getByText('The books are broken').waitFor();
+      await sql.query('UPDATE seckill_voucher SET stock = 10 WHERE id = ?', [voucherId]);
+      await storyOf(page).getByText('The books balance again').waitFor();
       await sql.query('UPDATE seckill_voucher SET stock = -1, total = 1 WHERE id = ?', [voucherId]);
       await sql.query("INSERT INTO voucher_order (id, userId, voucherId) VALUES ('a', 1, ?), ('b', 2, ?)", [
         voucherId,
@@ -113,7 +139,14 @@ describeWithServers("The sale's page", () => {
 
     test("kills a node, shows it as gone and then as back, and reconnects that node's own page", async () => {
       const [page, ofNode2] = [await open(), await open({}, [nodes.urls[1] ?? ''])];
-      await page.getByRole('button', { name: 'Kill node-2' }).click();
+      using errors = jest.spyOn(console, 'error');
+      await page.getByRole('button', { name: 'Kill node-2' }).dblclick();
+      await page
+        .locator('section', { has: page.getByRole('table') })
+        .getByText(/^node-2 was .*killed/)
+        .waitFor();
+      await storyOf(page).getByText('node-2 was killed without warning').waitFor();
+      await storyOf(page).getByText('node-2 was already killed').waitFor();
       await ofNode2.getByText('No connection: trying again …').waitFor();
       await rowOf(page, 'node-2').getByText('gone').waitFor();
       expect(await page.getByRole('button', { name: 'Kill node-2' }).count()).toBe(0);
@@ -121,6 +154,8 @@ describeWithServers("The sale's page", () => {
       await storyOf(page).getByText('node-2 is back').waitFor();
       await page.getByRole('button', { name: 'Kill node-2' }).waitFor();
       await ofNode2.getByText('Live from node-2').waitFor();
+      await storyOf(ofNode2).getByText('node-2 is back, and this page is live again').waitFor();
+      expect(errors).not.toHaveBeenCalled();
       expect(await browser.takeProblems()).toContainEqual(expect.stringContaining('page/live'));
     });
 
@@ -132,7 +167,7 @@ describeWithServers("The sale's page", () => {
       await once(witness, 'ready');
       const killed = once(witness, 'close');
       await page.getByRole('button', { name: 'Restart Redis' }).click();
-      await storyOf(page).getByText('Redis was killed').waitFor();
+      await storyOf(page).getByText('Redis was killed and is restarting: locks wait for it').waitFor();
       await killed;
       witness.disconnect();
       const buy = { method: 'POST', headers: { 'x-user-id': '7' } };
@@ -141,6 +176,24 @@ describeWithServers("The sale's page", () => {
       await waitFor(isSold);
       await page.getByText('✓ The books balance: 1 orders + 19 in stock = 20').waitFor();
       expect(await rowOf(page, 'node-2').getByText('gone').count()).toBe(0);
+    });
+
+    test('says that the sale is unknown without the database, and blames no node when Redis fails too', async () => {
+      const page = await open();
+      await rowOf(page, 'node-2').waitFor();
+      mariadb.pause();
+      try {
+        await page.getByText('What is on sale is unknown until the database answers.').waitFor();
+        await page.getByRole('status').getByText('The database doesn’t answer').waitFor();
+        redis.pause();
+        await page.getByRole('status').getByText('Redis and the database don’t answer').waitFor();
+      } finally {
+        mariadb.resume();
+        redis.resume();
+      }
+      await storyOf(page).getByText('Redis and the database answer').waitFor();
+      await page.getByText(/^✓ The books balance/).waitFor();
+      expect(await storyOf(page).textContent()).not.toMatch(/is gone|lost its node/);
     });
 
     test('hides the buttons without the demo, and explains how to get them', async () => {

@@ -28,14 +28,18 @@ export function showBooks({ books, away }) {
 /** The gate's stock when it was last open, by voucher. @type {Map<number, number>} */
 const gateStocks = new Map();
 
+/** @param {Books} books @returns how many vouchers are neither sold nor reserved */
+export function countLeft({ voucherId, stock, gate, gateStock = 0 }) {
+  if (gate === 'open') gateStocks.set(voucherId, gateStock);
+  // The gate has the most recent count, unless a purchase used another route.
+  return Math.min(stock, gateStocks.get(voucherId) ?? stock);
+}
+
 /** @param {Books | undefined} books */
 function headline(books) {
   if (!books) return 'Flash sale';
-  const { voucherId, total, stock, gate, gateStock = 0 } = books;
-  if (gate === 'open') gateStocks.set(voucherId, gateStock);
-  // The gate has the most recent count, unless a purchase used another route.
-  const left = Math.min(stock, gateStocks.get(voucherId) ?? stock);
-  return `${text(total - left)} sold · ${left > 0 ? text(left) : 'none'} left`;
+  const left = countLeft(books);
+  return `${text(books.total - left)} sold · ${left > 0 ? text(left) : 'none'} left`;
 }
 
 /** @param {Books} books */

@@ -50,19 +50,22 @@ export class Figures {
   nodes = new Map();
   /** @type {{ books: SaleReport['books'], accepted: number, turnedAway: number, reserved: number, waitMs: number }[]} */
   points = [];
+  /** The number of points since the last report of any node. */
+  silence = 0;
 
   /** @param {NodeReport} report */
   onReport(report) {
+    this.silence = 0;
     const node = this.nodes.get(report.name);
     if (node) node.onReport(report);
     else this.nodes.set(report.name, new Node(report));
   }
 
   /** @param {SaleReport} sale */
-  add({ books, away }) {
+  add({ books }) {
     const nodes = [...this.nodes.values()];
-    // Reports travel through Redis, so silence means nothing while Redis is unreachable.
-    if (!away?.includes('Redis')) for (const node of nodes) node.silence++;
+    // Reports travel through Redis, so silence means nothing while even this page's node is silent.
+    if (this.silence++ < 2) for (const node of nodes) node.silence++;
     const sum = (/** @type {Parameters<Node['rate']>[0]} */ count) =>
       nodes.reduce((total, node) => total + node.rate(count), 0);
     // Keep the last count of reservations while Redis is unreachable.

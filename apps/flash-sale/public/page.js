@@ -7,7 +7,7 @@ import { listen } from './live.js';
 import { showNodes } from './nodes.js';
 import { describeOutage } from './outage.js';
 import { describeSchedule } from './schedule.js';
-import { tellStory } from './story.js';
+import { tellLostConnection, tellStory } from './story.js';
 
 const figures = new Figures();
 const tiles = [...document.querySelectorAll('#tiles figure')].map((element) => {
@@ -44,5 +44,6 @@ listen({
   lost: () => {
     document.body.classList.add('lost');
     find('#connection').textContent = 'No connection: trying again …';
+    tellLostConnection();
   },
 });

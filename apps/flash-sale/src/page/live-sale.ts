@@ -8,6 +8,7 @@ import { ServerWatch } from '../outage/server-watch.js';
 import { BooksService } from '../queued/books.service.js';
 import { SaleRedis } from '../queued/sale-redis.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
+import { DemoControl } from './demo-control.js';
 import type { SaleReport } from './reports.js';
 
 const POLL_INTERVAL_MS = 500;
@@ -23,6 +24,7 @@ export class LiveSale {
     private readonly redis: SaleRedis,
     private readonly config: AppConfig,
     private readonly watch: ServerWatch,
+    private readonly demo: DemoControl,
     streams: OpenStreams,
   ) {
     const sale = timer(0, POLL_INTERVAL_MS).pipe(
@@ -45,7 +47,7 @@ export class LiveSale {
 
   private async readSale(): Promise<SaleReport> {
     const { NODE_NAME: node, DEMO_CONTROL_URL } = this.config;
-    const report = { node, buttons: DEMO_CONTROL_URL !== undefined };
+    const report = { node, buttons: DEMO_CONTROL_URL !== undefined, news: await this.demo.readNews() };
     try {
       const sale = await this.watch.read('The database', () => this.readNewest());
       const hasRedis = sale.books ? 'gate' in sale.books : !this.watch.isDown('Redis');
