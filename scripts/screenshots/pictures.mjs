@@ -13,6 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
  */
 
 const PHONE = { viewport: { width: 390, height: 780 }, isMobile: true, hasTouch: true };
+const TALL = { viewport: { width: 1_120, height: 900 } };
 const STUCK = '#/lock/stock%3A4711';
 
 /** A sale in which a node dies. @type {Picture['before']} */
@@ -47,6 +48,6 @@ export const pictures = [
   { name: 'phone-activity', view: '#/activity', options: PHONE },
   { name: 'empty', site: 'quiet' },
   { name: 'crowd', site: 'crowd' },
-  { name: 'sale', site: 'sale', view: '', before: burst, inDocs: true },
-  { name: 'sale-dark', site: 'sale', view: '', before: burst, options: { colorScheme: 'dark' } },
+  { name: 'sale', site: 'sale', view: '', before: burst, options: TALL, inDocs: true },
+  { name: 'sale-dark', site: 'sale', view: '', before: burst, options: { ...TALL, colorScheme: 'dark' } },
 ];
