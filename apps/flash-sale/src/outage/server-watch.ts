@@ -27,7 +27,7 @@ export class ServerWatch implements OnApplicationBootstrap, OnApplicationShutdow
     private readonly redis: Redis,
     { options }: DataSource,
   ) {
-    const extra = { ...options.extra, connectionLimit: 3, queueLimit: 1 };
+    const extra = { ...(options.extra as object | undefined), connectionLimit: 3, queueLimit: 1 };
     this.database = new DataSource({ ...options, entities: [], migrations: [], extra });
   }
 
