@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
  */
 
 const PHONE = { viewport: { width: 390, height: 780 }, isMobile: true, hasTouch: true };
-const TALL = { viewport: { width: 1_120, height: 900 } };
+const TALL = { viewport: { width: 1_120, height: 960 } };
 const STUCK = '#/lock/stock%3A4711';
 
 /** A sale in which a node dies. @type {Picture['before']} */
