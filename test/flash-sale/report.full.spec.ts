@@ -35,10 +35,7 @@ describeWithMariadb('The report', () => {
   test('is retried for the same tick if its query fails', async () => {
     const firings = () => nodes.flatMap((each) => each.app.get(StatsService).firings);
     const count = jest.fn(async () => 1).mockRejectedValueOnce(new Error('The database is away'));
-    // The reconciler counts orders too, but not by their status.
-    const spies = nodes.map(({ orders }) =>
-      jest.spyOn(orders, 'countBy').mockImplementation(async (where) => ('status' in where ? count() : 0)),
-    );
+    const spies = nodes.map(({ orders }) => jest.spyOn(orders, 'countBy').mockImplementation(count));
     const retry = await waitFor(() => firings().find(({ attempt, done }) => attempt === 2 && done));
     for (const spy of spies) spy.mockRestore();
     expect(firings()).toContainEqual(expect.objectContaining({ tick: retry.tick, attempt: 1, done: false }));

@@ -59,12 +59,14 @@ redis.call('HSET', KEYS[2], (table.unpack or unpack)(ARGV, 2))
 return 1`;
 
 /**
- * Reads a gate's buyers and the reservations at the same moment.
+ * Counts the buyers of several gates, and reads the reservations at the same moment.
  *
- * KEYS: its buyers, all reservations. Returns the number of buyers without the field `none`, and the reservations.
+ * KEYS: all reservations, and each gate's buyers. Returns the reservations, and each count without the field `none`.
  */
 const COUNT_BUYERS = /* lua */ `
-return { redis.call('HLEN', KEYS[1]) - 1, redis.call('ZRANGE', KEYS[2], 0, -1) }`;
+local counts = {}
+for i = 2, #KEYS do counts[i - 1] = redis.call('HLEN', KEYS[i]) - 1 end
+return { redis.call('ZRANGE', KEYS[1], 0, -1), counts }`;
 
 /**
  * Opens a gate that was closed with the same fencing token, and removes the settled reservations. If the server has
@@ -98,7 +100,7 @@ declare module 'ioredis' {
     openGate(...args: (string | number)[]): Result<0 | 1, Context>;
     lowerGate(...args: (string | number)[]): Result<0 | 1, Context>;
     addBuyers(...args: (string | number)[]): Result<0 | 1, Context>;
-    countBuyers(...keys: string[]): Result<[buyers: number, reserved: string[]], Context>;
+    countBuyers(numberOfKeys: number, keys: string[]): Result<[reserved: string[], counts: number[]], Context>;
   }
 }
 
@@ -109,5 +111,5 @@ export const scripts = {
   openGate: { numberOfKeys: 6, lua: OPEN },
   lowerGate: { numberOfKeys: 1, lua: LOWER },
   addBuyers: { numberOfKeys: 2, lua: ADD_BUYERS },
-  countBuyers: { numberOfKeys: 2, lua: COUNT_BUYERS },
+  countBuyers: { lua: COUNT_BUYERS },
 };

@@ -90,11 +90,13 @@ export class Gate {
     await this.redis.client.lowerGate(this.gateKey(voucher.id), fencingToken, voucher.stock);
   }
 
-  /** Returns the voucher's reservations, and how many other buyers the gate knows. */
-  async countBuyers(voucherId: number): Promise<{ reserved: string[]; others: number }> {
-    const [buyers, all] = await this.redis.client.countBuyers(this.buyersKey(voucherId), this.redis.key('reserved'));
-    const reserved = all.filter((id) => parseReservation(id).voucherId === voucherId);
-    return { reserved, others: buyers - reserved.length };
+  /** Returns all reservations, and for each voucher how many other buyers its gate knows. */
+  async countBuyers(voucherIds: number[]): Promise<{ reserved: string[]; others: Map<number, number> }> {
+    const keys = [this.redis.key('reserved'), ...voucherIds.map((id) => this.buyersKey(id))];
+    const [reserved, counts] = await this.redis.client.countBuyers(keys.length, keys);
+    const byVoucher = Map.groupBy(reserved, (id) => parseReservation(id).voucherId);
+    const others = new Map(voucherIds.map((id, i) => [id, (counts[i] ?? 0) - (byVoucher.get(id)?.length ?? 0)]));
+    return { reserved, others };
   }
 
   /** Makes the gate refuse these users, without closing it. */

@@ -44,12 +44,19 @@ export class Reconciler {
     const known = await this.gate.listVoucherIds();
     const vouchers = await this.vouchers.findBy([{ end: MoreThan(new Date(Date.now() - DAY)) }, { id: In(known) }]);
     const closed: SeckillVoucher[] = [];
+    const selling: number[] = [];
+    const overstocked: SeckillVoucher[] = [];
     for (const voucher of vouchers) {
       const gateStock = await this.gate.readStock(voucher);
       if (gateStock === undefined) closed.push(voucher);
-      else if (gateStock > 0) await this.updateGate(voucher, gateStock, fencingToken);
+      else if (gateStock > 0) selling.push(voucher.id);
+      if (gateStock !== undefined && gateStock > voucher.stock) overstocked.push(voucher);
     }
+    // First, because a closed gate turns everyone away.
     await this.openGates(closed, fencingToken);
+    // Vouchers are also sold without the gate: through another route, or by a worker whose job Redis has lost.
+    await this.addMissingBuyers(selling, fencingToken);
+    for (const voucher of overstocked) await this.gate.lowerStock(voucher, fencingToken);
     const existing = new Set(vouchers.map(({ id }) => id));
     for (const id of known) if (!existing.has(id)) await this.gate.remove(id);
   }
@@ -81,16 +88,25 @@ export class Reconciler {
     }
   }
 
-  /** Tells an open gate what was sold without it: through another route, or by a worker whose job Redis has lost. */
-  private async updateGate(voucher: SeckillVoucher, gateStock: number, fence: number): Promise<void> {
-    const { reserved, others } = await this.gate.countBuyers(voucher.id);
-    // Compares buyers, because the stock hides such an order while reservations are on their way to the database.
-    const where = { voucherId: voucher.id, buyerId: Not(IsNull()), id: Not(In(reserved)) };
-    if ((await this.orders.countBy(where)) !== others) {
+  /**
+   * Compares buyers, because the stock hides an order while reservations are on their way to the database. All gates
+   * share one count in Redis and one in the database, since each handles the whole backlog of reservations.
+   */
+  private async addMissingBuyers(voucherIds: number[], fence: number): Promise<void> {
+    if (voucherIds.length === 0) return;
+    const { reserved, others } = await this.gate.countBuyers(voucherIds);
+    const counts = await this.orders
+      .createQueryBuilder()
+      .select(['voucherId', 'COUNT(buyerId) AS buyers'])
+      .where({ voucherId: In(voucherIds), id: Not(In(reserved)) })
+      .groupBy('voucherId')
+      .getRawMany<{ voucherId: number; buyers: string }>();
+    for (const { voucherId, buyers } of counts) {
+      if (Number(buyers) === others.get(voucherId)) continue;
+      const where = { voucherId, buyerId: Not(IsNull()) };
       const orders = await this.orders.find({ select: { id: true, userId: true }, where });
-      await this.gate.addBuyers(voucher.id, new Map(orders.map(({ userId, id }) => [userId, id])), fence);
+      await this.gate.addBuyers(voucherId, new Map(orders.map(({ userId, id }) => [userId, id])), fence);
     }
-    if (gateStock > voucher.stock) await this.gate.lowerStock(voucher, fence);
   }
 
   /** Closes the gates first, because anything sold during the count would be sold twice. */
