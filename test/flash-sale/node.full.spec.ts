@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
 import { createConnection, type Connection } from 'mysql2/promise';
@@ -153,6 +154,26 @@ describeWithServers('A node', () => {
       await waitFor(() => node.ending === 'SIGTERM');
       expect(await locks.inspect('order:7:1')).toMatchObject({ holders: [] });
     } finally {
+      await locks.close();
+    }
+  });
+
+  test("doesn't wait for a frozen database at shutdown if it is idle", async () => {
+    const locks = createLockClient({ connection: redis.url, prefix: 'flash-sale:lock' });
+    // Keeps the node from the tasks that use the database.
+    const tasks = ['reconcile-sale', 'pending-orders'];
+    try {
+      for (const task of tasks) await locks.pauseTask(task);
+      const { node } = await startListening();
+      mariadb.pause();
+      // Time for any background query to get stuck.
+      await sleep(1_500);
+      node.kill('SIGTERM');
+      // Shorter than mysql2's timeout for connecting.
+      expect(await waitFor(() => node.ending, { timeoutMs: 7_000 })).toBe('SIGTERM');
+    } finally {
+      mariadb.resume();
+      for (const task of tasks) await locks.resumeTask(task);
       await locks.close();
     }
   });

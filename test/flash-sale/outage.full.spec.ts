@@ -1,12 +1,14 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
+import { Redis } from 'ioredis';
 import { LockService } from 'nestjs-redis-lock';
 import { DataSource } from 'typeorm';
-import type { Server } from '../../apps/flash-sale/src/outage/outage.exception.js';
-import { ServerWatch } from '../../apps/flash-sale/src/outage/server-watch.js';
 import type { ServerProcess } from '../../testkit/servers/server-process.mjs';
 import { describeWithServers } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { QueuedSale } from './support/queued-sale.js';
+
+type Server = 'Redis' | 'The database';
 
 const BOTH: Server[] = ['Redis', 'The database'];
 /** Each route with the servers that it needs, and its body. */
@@ -24,27 +26,32 @@ const ROUTES: [route: string, needs: Server[], body?: object][] = [
   ['POST /payments/callback', BOTH, { id: 'ID', orderId: '1', cents: 1 }],
   ['POST /labels/1', ['Redis']],
   ['GET /catalogue', BOTH],
-  ['PUT /catalogue', BOTH, { items: [] }],
+  // Without Redis, it tries for the 30 s that it may wait for its lock.
+  ['PUT /catalogue', ['The database'], { items: [] }],
   ['GET /rates', ['Redis']],
 ];
-/** Shorter than the waits for the labels' and the catalogue's locks, and than the drivers' own timeouts. */
-const QUICK_MS = 9_000;
+/** Shorter than the drivers' own timeouts. */
+const READ_MS = 9_000;
+/** Longer than the 10 s that a label may wait for its permit. */
+const WRITE_MS = 20_000;
+/** Longer than the time limit of a read. */
+const STALL_MS = 3_500;
 
 describeWithServers('The example app', () => {
   const sale = QueuedSale.use();
   const processOf = (server: Server): ServerProcess => (server === 'Redis' ? sale.redis : sale.mariadb);
-  const isDown = (server: Server): boolean => sale.app.app.get(ServerWatch).isDown(server);
   let requests = 0;
 
-  /** Sends a request to every route at once, each as a new user. Returns the routes that fail, with their statuses. */
-  async function failures(): Promise<string[]> {
+  /** Sends a request to these routes at once, each as a new user. Returns the routes that fail, with their statuses. */
+  async function failures(routes = ROUTES): Promise<string[]> {
     const url = await sale.app.app.getUrl();
-    const lines = ROUTES.map(async ([route, , json = {}]) => {
+    const lines = routes.map(async ([route, , json = {}]) => {
       const [method, path] = route.split(' ');
       const id = String(++requests);
       const headers = { 'content-type': 'application/json', 'x-user-id': id };
       const body = method === 'GET' ? undefined : JSON.stringify(json).replace('ID', id);
-      const response = await fetch(`${url}${path}`, { method, headers, body, signal: AbortSignal.timeout(QUICK_MS) });
+      const signal = AbortSignal.timeout(method === 'GET' ? READ_MS : WRITE_MS);
+      const response = await fetch(`${url}${path}`, { method, headers, body, signal });
       await response.text();
       return response.status >= 500 ? [`${route} ${response.status}`] : [];
     });
@@ -54,51 +61,79 @@ describeWithServers('The example app', () => {
   const recovered = (): Promise<unknown> => waitFor(async () => (await failures()).length === 0);
 
   describe.each(BOTH)('without %s', (server) => {
-    test.each(['frozen', 'killed'])('(%s) soon responds with 503 on the routes that need it', async (fault) => {
+    const routes = ROUTES.filter(([, needs]) => needs.includes(server));
+    const all503 = (some: typeof ROUTES): string[] => some.map(([route]) => `${route} 503`);
+
+    test('(killed) responds with 503 on the routes that need it', async () => {
       await sale.newVoucher({ stock: 10_000 });
       await recovered();
-      const expected = ROUTES.filter(([, needs]) => needs.includes(server)).map(([route]) => `${route} 503`);
-      if (fault === 'frozen') processOf(server).pause();
-      else await processOf(server).kill();
+      await processOf(server).kill();
       try {
-        expect(await failures()).toEqual(expected);
-        await waitFor(() => isDown(server));
-        expect(await failures()).toEqual(expected);
+        expect(await failures(server === 'Redis' ? routes : ROUTES)).toEqual(all503(routes));
         const headers = { 'sec-fetch-site': 'same-origin' };
-        expect(await sale.app.post('/report', undefined, headers)).toMatchObject({ status: 503 });
+        // A scheduled run that is in progress makes it a 409.
+        await waitFor(async () => (await sale.app.post('/report', undefined, headers)).status === 503);
       } finally {
-        if (fault === 'frozen') processOf(server).resume();
-        else await processOf(server).start();
+        await processOf(server).start();
       }
+      await recovered();
+    });
+
+    test('(frozen) soon responds with 503 to the reads that need it', async () => {
+      const reads = routes.filter(([route]) => route.startsWith('GET'));
+      processOf(server).pause();
+      expect(await failures(reads).finally(() => processOf(server).resume())).toEqual(all503(reads));
       await recovered();
     });
   });
 
+  test('waits for a stock deduction that Redis stalls, so that no client repeats it', async () => {
+    await sale.app.redis.set('sale:product:7', 10);
+    // Blocks only the app's connection, so that the deduction gets its lock even on a slow machine.
+    const stall = sale.app.app.get(Redis).blpop('nothing', STALL_MS / 1_000);
+    const deduction = sale.app.post('/stock/7/deduct', { quantity: 1 });
+    await stall;
+    expect(await deduction).toMatchObject({ status: 200, body: { stock: 9 } });
+    expect(await sale.app.redis.get('sale:product:7')).toBe('9');
+  });
+
   test.each(['', '/interceptor'])(
-    'says that the outcome is unknown if the database freezes during seckill/:voucherId%s, and keeps the lock',
+    'keeps the lock and waits if the database freezes during seckill/:voucherId%s',
     async (suffix) => {
       const voucherId = await sale.newVoucher();
+      const holders = async (): Promise<number> =>
+        (await sale.other.app.get(LockService).inspect(`order:7:${voucherId}`)).holders.length;
       sale.mariadb.pause();
+      const order = sale.app.buy(voucherId, suffix, 7);
       try {
-        expect(await sale.app.buy(voucherId, suffix, 7)).toMatchObject({
-          status: 503,
-          body: { error: 'OUTCOME_UNKNOWN' },
-        });
-        expect((await sale.other.app.get(LockService).inspect(`order:7:${voucherId}`)).holders).toHaveLength(1);
-        expect(await sale.app.buy(voucherId, suffix, 8)).toMatchObject({
-          status: 503,
-          message: "The database doesn't answer, and nothing was changed. Try again later",
-        });
-        // Only the database knows why a voucher has no gate.
+        await waitFor(holders);
+        // Only the database knows why a voucher has no gate, so this takes the whole time limit of a read.
         expect(await sale.buy(99, 8)).toMatchObject({ status: 503 });
+        expect(await holders()).toBe(1);
       } finally {
         sale.mariadb.resume();
       }
-      await waitFor(async () => (await sale.other.buy(voucherId, suffix, 7)).message === 'User has already purchased');
+      expect(await order).toMatchObject({ status: 201 });
       await recovered();
-      expect(await sale.app.orders.findBy({ voucherId })).toMatchObject([{ userId: 7 }]);
     },
   );
+
+  test('repeats the result of a payment without the database, and says that a new one is unknown', async () => {
+    const payment = { id: 'repeated', orderId: '1', cents: 100 };
+    const { body } = await sale.app.post('/payments/callback', payment);
+    await sale.mariadb.kill();
+    try {
+      await sleep(STALL_MS);
+      expect(await sale.other.post('/payments/callback', payment)).toMatchObject({ status: 200, body });
+      expect(await sale.app.post('/payments/callback', { ...payment, id: 'new' })).toMatchObject({
+        status: 503,
+        body: { error: 'OUTCOME_UNKNOWN' },
+      });
+    } finally {
+      await sale.mariadb.start();
+    }
+    await recovered();
+  });
 
   test('says that the outcome is unknown if Redis freezes during a queued order, and finds the order later', async () => {
     const voucherId = await sale.newVoucher();
@@ -114,7 +149,7 @@ describeWithServers('The example app', () => {
     const responses = await sale.other.app.get(DataSource).transaction(async (tx) => {
       await tx.query('SELECT * FROM seckill_voucher WHERE id = ? FOR UPDATE', [voucherId]);
       const orders = Array.from({ length: 20 }, (_, user) => sale.app.buy(voucherId, '', user + 1));
-      // Longer than a node takes to notice an outage.
+      // Longer than the time limit of a read.
       await tx.query('DO SLEEP(5)');
       return orders;
     });

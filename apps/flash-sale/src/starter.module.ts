@@ -5,7 +5,6 @@ import { AppConfig } from './config/app-config.js';
 import { ConfigModule } from './config/config.module.js';
 import { DatabaseModule } from './database/database.module.js';
 import { OrdersModule } from './orders/orders.module.js';
-import { OutageModule } from './outage/outage.module.js';
 import { RedisModule } from './redis/redis.module.js';
 import { ReportModule } from './report/report.module.js';
 import { SeckillModule } from './seckill/seckill.module.js';
@@ -31,7 +30,6 @@ import { StockModule } from './stock/stock.module.js';
     ScheduleModule.forRoot(),
     DatabaseModule,
     RedisModule,
-    OutageModule,
     RedisLockModule.forRootAsync({
       inject: [AppConfig],
       useFactory: ({ REDIS_URL, REDIS_PREFIX }: AppConfig) => ({

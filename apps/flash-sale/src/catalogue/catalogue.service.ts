@@ -3,6 +3,7 @@ import { InjectRepository } from '@nestjs/typeorm';
 import { Redis } from 'ioredis';
 import { currentLock, fencedSet, Locked } from 'nestjs-redis-lock';
 import { Repository } from 'typeorm';
+import { withTimeLimit } from '../outage/time-limit.js';
 import type { CatalogueItemDto } from './catalogue.dto.js';
 import { Product } from './product.entity.js';
 
@@ -20,8 +21,8 @@ export class CatalogueService {
   /** Readers wait only for a writer, not for each other. */
   @Locked('catalogue', { mode: 'read' })
   async read(): Promise<CatalogueItemDto[]> {
-    const products = await this.products.find({ order: { id: 'ASC' } });
-    const prices = JSON.parse((await this.redis.get('prices')) ?? '{}') as Record<number, number>;
+    const products = await withTimeLimit(this.products.find({ order: { id: 'ASC' } }));
+    const prices = JSON.parse((await withTimeLimit(this.redis.get('prices'))) ?? '{}') as Record<number, number>;
     return products.flatMap(({ id, name }) => {
       const cents = prices[id];
       return cents === undefined ? [] : [{ id, name, cents }];

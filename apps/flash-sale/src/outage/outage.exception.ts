@@ -1,15 +1,13 @@
 import { ServiceUnavailableException } from '@nestjs/common';
 
-export type Server = 'Redis' | 'The database';
-
-/** A server doesn't answer, and the request has changed nothing. */
+/** A read failed, so it is safe to repeat. */
 export class OutageException extends ServiceUnavailableException {
-  constructor(server: Server) {
-    super(`${server} doesn't answer, and nothing was changed. Try again later`);
+  constructor() {
+    super("Redis or the database doesn't answer. Try again later");
   }
 }
 
-/** A server failed during a request that changes data. The change may have been made, or may still be made. */
+/** A server failed during a request that changes data, perhaps after it had received the change. */
 export class UnknownOutcomeException extends ServiceUnavailableException {
   constructor() {
     super('A server failed or was too slow, so it is unknown whether your request takes effect', 'OUTCOME_UNKNOWN');

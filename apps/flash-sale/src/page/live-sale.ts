@@ -4,7 +4,7 @@ import { exhaustMap, map, merge, Observable, share, timer } from 'rxjs';
 import { Repository } from 'typeorm';
 import { OpenStreams } from '../http/open-streams.js';
 import { AppConfig } from '../config/app-config.js';
-import { ServerWatch } from '../outage/server-watch.js';
+import { withTimeLimit } from '../outage/time-limit.js';
 import { BooksService } from '../queued/books.service.js';
 import { SaleRedis } from '../queued/sale-redis.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
@@ -23,7 +23,6 @@ export class LiveSale {
     private readonly books: BooksService,
     private readonly redis: SaleRedis,
     private readonly config: AppConfig,
-    private readonly watch: ServerWatch,
     private readonly demo: DemoControl,
     streams: OpenStreams,
   ) {
@@ -48,21 +47,24 @@ export class LiveSale {
   private async readSale(): Promise<SaleReport> {
     const { NODE_NAME: node, DEMO_CONTROL_URL } = this.config;
     const report = { node, buttons: DEMO_CONTROL_URL !== undefined, news: await this.demo.readNews() };
+    const hasRedis = await this.redis.client.ping().then(
+      () => true,
+      () => false,
+    );
     try {
-      const sale = await this.watch.read('The database', () => this.readNewest());
-      const hasRedis = sale.books ? 'gate' in sale.books : !this.watch.isDown('Redis');
-      return { ...report, ...sale, away: hasRedis ? undefined : ['Redis'] };
+      const sale = await this.readNewest(hasRedis);
+      const isComplete = sale.books ? 'gate' in sale.books : hasRedis;
+      return { ...report, ...sale, away: isComplete ? undefined : ['Redis'] };
     } catch {
-      return { ...report, away: this.watch.isDown('Redis') ? ['Redis', 'The database'] : ['The database'] };
+      return { ...report, away: hasRedis ? ['The database'] : ['Redis', 'The database'] };
     }
   }
 
-  private async readNewest(): Promise<Pick<SaleReport, 'books' | 'beginsAt' | 'endedAt'>> {
-    const [newest] = await this.vouchers.find({ order: { id: 'DESC' }, take: 1 });
+  private async readNewest(hasRedis: boolean): Promise<Pick<SaleReport, 'books' | 'beginsAt' | 'endedAt'>> {
+    const [newest] = await withTimeLimit(this.vouchers.find({ order: { id: 'DESC' }, take: 1 }));
     if (!newest) return {};
-    const books = await this.watch
-      .read('Redis', () => this.books.read(newest.id))
-      .catch(() => this.books.readFromDatabase(newest.id));
+    const allBooks = hasRedis ? await this.books.read(newest.id).catch(() => undefined) : undefined;
+    const books = allBooks ?? (await this.books.readFromDatabase(newest.id));
     const now = new Date();
     const beginsAt = now < newest.begin ? newest.begin.getTime() : undefined;
     const endedAt = now >= newest.end ? newest.end.getTime() : undefined;

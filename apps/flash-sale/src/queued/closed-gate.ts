@@ -1,5 +1,5 @@
 import { HttpException, Injectable, ServiceUnavailableException } from '@nestjs/common';
-import { ServerWatch } from '../outage/server-watch.js';
+import { withTimeLimit } from '../outage/time-limit.js';
 import { SeckillService } from '../seckill/seckill.service.js';
 
 /** Finds out why a gate is closed: either it will open soon, or the voucher isn't on sale. */
@@ -7,10 +7,7 @@ import { SeckillService } from '../seckill/seckill.service.js';
 export class ClosedGate {
   private isQuerying = false;
 
-  constructor(
-    private readonly sale: SeckillService,
-    private readonly watch: ServerWatch,
-  ) {}
+  constructor(private readonly sale: SeckillService) {}
 
   /**
    * Only one request at a time queries the database, which is busy enough while all gates are closed. The other
@@ -20,7 +17,7 @@ export class ClosedGate {
     if (!this.isQuerying) {
       this.isQuerying = true;
       try {
-        await this.watch.read('The database', () => this.sale.findOnSale(voucherId));
+        await withTimeLimit(this.sale.findOnSale(voucherId));
       } catch (error) {
         if (error instanceof HttpException) return error;
       } finally {

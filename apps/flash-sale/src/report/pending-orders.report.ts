@@ -6,6 +6,7 @@ import { CronLocked, currentLock, fencedSet, LockService } from 'nestjs-redis-lo
 import { Repository } from 'typeorm';
 import { AppConfig } from '../config/app-config.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
+import { withTimeLimit } from '../outage/time-limit.js';
 import type { ReportDto } from './report.dto.js';
 
 /** Counts the pending orders. Every node schedules this task, one node runs each tick, and all can read the report. */
@@ -35,7 +36,7 @@ export class PendingOrdersReport {
   }
 
   async last(): Promise<ReportDto | undefined> {
-    const report = await this.redis.get('pending-orders');
+    const report = await withTimeLimit(this.redis.get('pending-orders'));
     return report === null ? undefined : (JSON.parse(report) as ReportDto);
   }
 
