@@ -47,24 +47,20 @@ export class LiveSale {
   private async readSale(): Promise<SaleReport> {
     const { NODE_NAME: node, DEMO_CONTROL_URL } = this.config;
     const report = { node, buttons: DEMO_CONTROL_URL !== undefined, news: await this.demo.readNews() };
-    const hasRedis = await this.redis.client.ping().then(
-      () => true,
-      () => false,
-    );
-    try {
-      const sale = await this.readNewest(hasRedis);
-      const isComplete = sale.books ? 'gate' in sale.books : hasRedis;
-      return { ...report, ...sale, away: isComplete ? undefined : ['Redis'] };
-    } catch {
-      return { ...report, away: hasRedis ? ['The database'] : ['Redis', 'The database'] };
-    }
+    // Asks both servers at once, because the page takes 5 s of silence for the loss of its node.
+    const [pong, sale] = await Promise.all([
+      withTimeLimit(this.redis.client.ping()).catch(() => undefined),
+      this.readNewest().catch(() => undefined),
+    ]);
+    if (!sale) return { ...report, away: pong ? ['The database'] : ['Redis', 'The database'] };
+    const hasRedis = sale.books ? 'gate' in sale.books : pong !== undefined;
+    return { ...report, ...sale, away: hasRedis ? undefined : ['Redis'] };
   }
 
-  private async readNewest(hasRedis: boolean): Promise<Pick<SaleReport, 'books' | 'beginsAt' | 'endedAt'>> {
+  private async readNewest(): Promise<Pick<SaleReport, 'books' | 'beginsAt' | 'endedAt'>> {
     const [newest] = await withTimeLimit(this.vouchers.find({ order: { id: 'DESC' }, take: 1 }));
     if (!newest) return {};
-    const allBooks = hasRedis ? await this.books.read(newest.id).catch(() => undefined) : undefined;
-    const books = allBooks ?? (await this.books.readFromDatabase(newest.id));
+    const books = await this.books.readAvailable(newest.id);
     const now = new Date();
     const beginsAt = now < newest.begin ? newest.begin.getTime() : undefined;
     const endedAt = now >= newest.end ? newest.end.getTime() : undefined;
