@@ -1,4 +1,5 @@
 import { HttpException, Injectable, ServiceUnavailableException } from '@nestjs/common';
+import { withTimeLimit } from '../outage/time-limit.js';
 import { SeckillService } from '../seckill/seckill.service.js';
 
 /** Finds out why a gate is closed: either it will open soon, or the voucher isn't on sale. */
@@ -16,7 +17,7 @@ export class ClosedGate {
     if (!this.isQuerying) {
       this.isQuerying = true;
       try {
-        await this.sale.findOnSale(voucherId);
+        await withTimeLimit(this.sale.findOnSale(voucherId));
       } catch (error) {
         if (error instanceof HttpException) return error;
       } finally {

@@ -48,6 +48,27 @@ redis.call('HSET', KEYS[1], 'stock', ARGV[2])
 return 1`;
 
 /**
+ * Adds buyers to a gate, unless a later holder of the lock has rebuilt it.
+ *
+ * KEYS: the gate, its buyers. ARGV: fencing token, and pairs of user and order. Returns 1, or 0 if nothing changed.
+ */
+const ADD_BUYERS = /* lua */ `
+local fence = redis.call('HGET', KEYS[1], 'fence')
+if not fence or tonumber(fence) > tonumber(ARGV[1]) or redis.call('EXISTS', KEYS[2]) == 0 then return 0 end
+redis.call('HSET', KEYS[2], (table.unpack or unpack)(ARGV, 2))
+return 1`;
+
+/**
+ * Counts the buyers of several gates, and reads the reservations at the same moment.
+ *
+ * KEYS: all reservations, and each gate's buyers. Returns the reservations, and each count without the field `none`.
+ */
+const COUNT_BUYERS = /* lua */ `
+local counts = {}
+for i = 2, #KEYS do counts[i - 1] = redis.call('HLEN', KEYS[i]) - 1 end
+return { redis.call('ZRANGE', KEYS[1], 0, -1), counts }`;
+
+/**
  * Opens a gate that was closed with the same fencing token, and removes the settled reservations. If the server has
  * restarted since, the gate stays closed, because the server may have lost data that was counted.
  *
@@ -78,6 +99,8 @@ declare module 'ioredis' {
     closeGate(...args: (string | number)[]): Result<0 | 1, Context>;
     openGate(...args: (string | number)[]): Result<0 | 1, Context>;
     lowerGate(...args: (string | number)[]): Result<0 | 1, Context>;
+    addBuyers(...args: (string | number)[]): Result<0 | 1, Context>;
+    countBuyers(numberOfKeys: number, keys: string[]): Result<[reserved: string[], counts: number[]], Context>;
   }
 }
 
@@ -87,4 +110,6 @@ export const scripts = {
   closeGate: { numberOfKeys: 1, lua: CLOSE },
   openGate: { numberOfKeys: 6, lua: OPEN },
   lowerGate: { numberOfKeys: 1, lua: LOWER },
+  addBuyers: { numberOfKeys: 2, lua: ADD_BUYERS },
+  countBuyers: { lua: COUNT_BUYERS },
 };
