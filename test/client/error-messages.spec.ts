@@ -151,6 +151,7 @@ test('A busy error has a stack trace only if somebody gets it', async () => {
   const locks = createLockClient({ store: 'memory' });
   const held = await locks.acquire('order');
   const frames: number[] = [];
+  // oxlint-disable-next-line typescript/unbound-method -- only saved and restored
   const { prepareStackTrace, stackTraceLimit } = Error;
   Error.prepareStackTrace = (_, sites) => String(frames.push(sites.length));
   try {

@@ -77,7 +77,8 @@ describe.each([1_000, 250])('In the longest pause of a failover, with a commandT
   });
 
   test.each(CALLS)('%s still gives up in an outage', async (name, prepare) => {
-    const failed = name === 'an interval' ? { value: undefined } : { error: expect.any(LockUnavailableError) };
+    const error = expect.any(LockUnavailableError);
+    const failed = name === 'an interval' ? { value: undefined } : { error };
     expect(await after(new Error('ECONNREFUSED'), prepare, 6_000)).toStrictEqual(failed);
   });
 
@@ -86,7 +87,7 @@ describe.each([1_000, 250])('In the longest pause of a failover, with a commandT
     const lock = await locks.acquire('order');
     pause(fixture.store);
     await Promise.all([lock.release().then(async () => locks.close()), fixture.pass(4_000)]);
-    await fixture.expectFree();
+    expect(await fixture.store.inspect('order')).toEqual({ status: 'free' });
   });
 
   test('a single attempt behind another caller finds the key busy', async () => {

@@ -13,7 +13,7 @@ export function areSetUpDifferently(providers: readonly InstanceWrapper[]): bool
   const byInstance = Map.groupBy(providers, ({ instance }) => identityOf(instance as object));
   const [first, ...others] = [...byInstance].map(([instance, aliases]) => {
     const wrapper = aliases.find(({ isNotMetatype }) => !isNotMetatype) ?? (aliases[0] as InstanceWrapper);
-    const properties = wrapper.getPropertiesMetadata()?.map(({ key, wrapper: { instance: value } }) => [key, value]);
+    const properties = wrapper.getPropertiesMetadata()?.map((each) => [each.key, each.wrapper.instance as unknown]);
     return {
       type: instance.constructor,
       token: wrapper.isNotMetatype && wrapper.token,
