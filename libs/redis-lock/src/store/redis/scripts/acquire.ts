@@ -52,7 +52,8 @@ if not field then
 end
 return heldReply(member, place, rejoined, field, left)
 `,
-  (reply, [, leaseMs]) => (typeof reply !== 'string' && reply[0] === 'held' ? parseHeld(reply) : parseAcquire(reply, leaseMs)),
+  (reply, [, leaseMs]) =>
+    typeof reply !== 'string' && reply[0] === 'held' ? parseHeld(reply) : parseAcquire(reply, leaseMs),
 );
 
 export type AcquireArgs = NonNullable<typeof acquireScript.args>;

@@ -121,5 +121,11 @@ for i = first, last do answers[i] = 'released' end
 export const batchScript = defineBatch(
   [acquireScript, releaseScript, renewScript, claimScript, finishScript, shareAcquireScript, shareReleaseScript],
   SHARED_RANGES,
-  { acquire: ACQUIRE_FREE, claim: CLAIM_NEW, release: RELEASE_UNWANTED, 'share-acquire': ACQUIRE_FREE_SHARES, 'share-release': RELEASE_UNWANTED_SHARES },
+  {
+    acquire: ACQUIRE_FREE,
+    claim: CLAIM_NEW,
+    release: RELEASE_UNWANTED,
+    'share-acquire': ACQUIRE_FREE_SHARES,
+    'share-release': RELEASE_UNWANTED_SHARES,
+  },
 );
