@@ -14,31 +14,36 @@ export function describeFault({ total, stock, orders }) {
   return stock < 0 ? `Oversold: ${text(orders)} orders, but the initial stock was ${text(total)}` : undefined;
 }
 
-/** @param {Books | undefined} books */
-export function showBooks(books) {
+/** @param {import('../src/page/reports.js').SaleReport} sale */
+export function showBooks({ books, away }) {
   const fault = books && describeFault(books);
   find('#headline').textContent = headline(books);
-  find('#verdict').textContent = fault ? `⚠ ${fault}` : balance(books);
+  const withoutBooks = away?.includes('The database')
+    ? 'What is on sale is unknown until the database answers.'
+    : 'There is nothing on sale.';
+  find('#verdict').textContent = fault ? `⚠ ${fault}` : books ? balance(books) : withoutBooks;
   find('#verdict').classList.toggle('trouble', fault !== undefined);
 }
 
 /** The gate's stock when it was last open, by voucher. @type {Map<number, number>} */
 const gateStocks = new Map();
 
-/** @param {Books | undefined} books */
-function headline(books) {
-  if (!books) return 'Flash sale';
-  const { voucherId, total, stock, gate, gateStock = 0 } = books;
+/** @param {Books} books @returns how many vouchers are neither sold nor reserved */
+export function countLeft({ voucherId, stock, gate, gateStock = 0 }) {
   if (gate === 'open') gateStocks.set(voucherId, gateStock);
   // The gate has the most recent count, unless a purchase used another route.
-  const left = Math.min(stock, gateStocks.get(voucherId) ?? stock);
-  return `${text(total - left)} sold · ${left > 0 ? text(left) : 'none'} left`;
+  return Math.min(stock, gateStocks.get(voucherId) ?? stock);
 }
 
 /** @param {Books | undefined} books */
-function balance(books) {
-  if (!books) return 'There is nothing on sale.';
-  const { total, stock, orders, reserved = 0 } = books;
+function headline(books) {
+  if (!books) return 'Flash sale';
+  const left = countLeft(books);
+  return `${text(books.total - left)} sold · ${left > 0 ? text(left) : 'none'} left`;
+}
+
+/** @param {Books} books */
+function balance({ total, stock, orders, reserved = 0 }) {
   const onTheirWay = reserved > 0 ? `. ${text(reserved)} more orders are on their way` : '';
   return `✓ The books balance: ${text(orders)} orders + ${text(stock)} in stock = ${text(total)}, the initial stock${onTheirWay}`;
 }

@@ -4,9 +4,11 @@ import { exhaustMap, map, merge, Observable, share, timer } from 'rxjs';
 import { Repository } from 'typeorm';
 import { OpenStreams } from '../http/open-streams.js';
 import { AppConfig } from '../config/app-config.js';
+import { withTimeLimit } from '../outage/time-limit.js';
 import { BooksService } from '../queued/books.service.js';
 import { SaleRedis } from '../queued/sale-redis.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
+import { DemoControl } from './demo-control.js';
 import type { SaleReport } from './reports.js';
 
 const POLL_INTERVAL_MS = 500;
@@ -21,6 +23,7 @@ export class LiveSale {
     private readonly books: BooksService,
     private readonly redis: SaleRedis,
     private readonly config: AppConfig,
+    private readonly demo: DemoControl,
     streams: OpenStreams,
   ) {
     const sale = timer(0, POLL_INTERVAL_MS).pipe(
@@ -43,17 +46,24 @@ export class LiveSale {
 
   private async readSale(): Promise<SaleReport> {
     const { NODE_NAME: node, DEMO_CONTROL_URL } = this.config;
-    const report = { node, buttons: DEMO_CONTROL_URL !== undefined };
-    try {
-      const [newest] = await this.vouchers.find({ order: { id: 'DESC' }, take: 1 });
-      if (!newest) return report;
-      const books = await this.books.read(newest.id).catch(() => this.books.readFromDatabase(newest.id));
-      const now = new Date();
-      const beginsAt = now < newest.begin ? newest.begin.getTime() : undefined;
-      const endedAt = now >= newest.end ? newest.end.getTime() : undefined;
-      return { ...report, books, beginsAt, endedAt, away: 'gate' in books ? undefined : 'Redis' };
-    } catch {
-      return { ...report, away: 'The database' };
-    }
+    const report = { node, buttons: DEMO_CONTROL_URL !== undefined, news: await this.demo.readNews() };
+    // Asks both servers at once, because the page takes 5 s of silence for the loss of its node.
+    const [pong, sale] = await Promise.all([
+      withTimeLimit(this.redis.client.ping()).catch(() => undefined),
+      this.readNewest().catch(() => undefined),
+    ]);
+    if (!sale) return { ...report, away: pong ? ['The database'] : ['Redis', 'The database'] };
+    const hasRedis = sale.books ? 'gate' in sale.books : pong !== undefined;
+    return { ...report, ...sale, away: hasRedis ? undefined : ['Redis'] };
+  }
+
+  private async readNewest(): Promise<Pick<SaleReport, 'books' | 'beginsAt' | 'endedAt'>> {
+    const [newest] = await withTimeLimit(this.vouchers.find({ order: { id: 'DESC' }, take: 1 }));
+    if (!newest) return {};
+    const books = await this.books.readAvailable(newest.id);
+    const now = new Date();
+    const beginsAt = now < newest.begin ? newest.begin.getTime() : undefined;
+    const endedAt = now >= newest.end ? newest.end.getTime() : undefined;
+    return { books, beginsAt, endedAt };
   }
 }

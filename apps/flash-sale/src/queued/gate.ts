@@ -2,26 +2,39 @@ import { Injectable, Logger } from '@nestjs/common';
 import { ReplyError } from 'ioredis';
 import type { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import type { Refusal } from '../seckill/refusal.js';
+import { parseReservation } from './reservation.js';
 import { SaleRedis } from './sale-redis.js';
 
 export type ReserveResult =
   | { readonly outcome: 'reserved'; readonly orderId: string }
   /** With `purchased`, `orderId` is the user's existing order. */
   | { readonly outcome: Refusal; readonly orderId?: string }
-  | { readonly outcome: 'closed' };
+  | { readonly outcome: 'closed' }
+  /** Redis didn't reply. If the script ran, the user's next click finds the order. */
+  | { readonly outcome: 'unknown' };
+
+/** The id of each user's order or reservation. */
+type Buyers = ReadonlyMap<number, string>;
 
 /** The state with which a gate opens. */
 export interface GateState {
   readonly voucher: SeckillVoucher;
   /** The vouchers that are neither sold nor reserved. */
   readonly stock: number;
-  /** The id of each user's order or reservation. */
-  readonly buyers: ReadonlyMap<number, string>;
+  readonly buyers: Buyers;
   /** Reservations that have become an order or a refusal. */
   readonly settled: readonly string[];
 }
 
 const BUYERS_PER_BATCH = 1_000;
+
+/** Yields the arguments of one HSET after another. */
+function* inBatches(buyers: Buyers): Generator<(number | string)[]> {
+  const fields = [...buyers].flat();
+  for (let from = 0; from < fields.length; from += 2 * BUYERS_PER_BATCH) {
+    yield fields.slice(from, from + 2 * BUYERS_PER_BATCH);
+  }
+}
 
 /**
  * Decides in Redis alone which users get a voucher, so that only their requests reach the database. A gate opens with
@@ -35,6 +48,7 @@ export class Gate {
 
   async reserve(voucherId: number, userId: number): Promise<ReserveResult> {
     const { client, runId } = this.redis;
+    if (runId === '') return { outcome: 'closed' };
     const keys = [
       this.gateKey(voucherId),
       this.buyersKey(voucherId),
@@ -45,8 +59,8 @@ export class Gate {
       const [outcome, orderId] = await client.reserveOrder(...keys, voucherId, userId, runId);
       return { outcome, orderId } as ReserveResult;
     } catch (error) {
-      // Nothing is sold without Redis. If the script ran before the failure, the user's next click finds the order.
-      if (error instanceof ReplyError) this.logger.warn(error);
+      if (!(error instanceof ReplyError)) return { outcome: 'unknown' };
+      this.logger.warn(error);
       return { outcome: 'closed' };
     }
   }
@@ -76,6 +90,22 @@ export class Gate {
     await this.redis.client.lowerGate(this.gateKey(voucher.id), fencingToken, voucher.stock);
   }
 
+  /** Returns all reservations, and for each voucher how many other buyers its gate knows. */
+  async countBuyers(voucherIds: number[]): Promise<{ reserved: string[]; others: Map<number, number> }> {
+    const keys = [this.redis.key('reserved'), ...voucherIds.map((id) => this.buyersKey(id))];
+    const [reserved, counts] = await this.redis.client.countBuyers(keys.length, keys);
+    const byVoucher = Map.groupBy(reserved, (id) => parseReservation(id).voucherId);
+    const others = new Map(voucherIds.map((id, i) => [id, (counts[i] ?? 0) - (byVoucher.get(id)?.length ?? 0)]));
+    return { reserved, others };
+  }
+
+  /** Makes the gate refuse these users, without closing it. */
+  async addBuyers(voucherId: number, buyers: Buyers, fencingToken: number): Promise<void> {
+    for (const batch of inBatches(buyers)) {
+      await this.redis.client.addBuyers(this.gateKey(voucherId), this.buyersKey(voucherId), fencingToken, ...batch);
+    }
+  }
+
   /** Removes the gate of a deleted voucher. */
   async remove(voucherId: number): Promise<void> {
     const { client } = this.redis;
@@ -93,9 +123,7 @@ export class Gate {
   async open({ voucher, stock, buyers, settled }: GateState, fencingToken: number): Promise<void> {
     const { id, total, begin, end } = voucher;
     const newBuyers = this.redis.key(`buyers:${id}:${fencingToken}`);
-    const fields = [...buyers].flat();
-    for (let from = 0; from < fields.length; from += 2 * BUYERS_PER_BATCH) {
-      const batch = fields.slice(from, from + 2 * BUYERS_PER_BATCH);
+    for (const batch of inBatches(buyers)) {
       await this.redis.client
         .multi()
         .hset(newBuyers, ...batch)

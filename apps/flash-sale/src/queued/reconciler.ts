@@ -4,7 +4,7 @@ import { Cron, CronExpression } from '@nestjs/schedule';
 import { InjectRepository } from '@nestjs/typeorm';
 import type { JobType } from 'bullmq';
 import { CronLocked, currentLock } from 'nestjs-redis-lock';
-import { In, MoreThan, Repository } from 'typeorm';
+import { In, IsNull, MoreThan, Not, Repository } from 'typeorm';
 import { isDuplicateKey } from '../database/duplicate-key.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
 import { refusals } from '../seckill/refusal.js';
@@ -44,13 +44,19 @@ export class Reconciler {
     const known = await this.gate.listVoucherIds();
     const vouchers = await this.vouchers.findBy([{ end: MoreThan(new Date(Date.now() - DAY)) }, { id: In(known) }]);
     const closed: SeckillVoucher[] = [];
+    const selling: number[] = [];
+    const overstocked: SeckillVoucher[] = [];
     for (const voucher of vouchers) {
       const gateStock = await this.gate.readStock(voucher);
       if (gateStock === undefined) closed.push(voucher);
-      // A voucher was sold without the gate's knowledge, for example by a worker whose job Redis has lost.
-      else if (gateStock > voucher.stock) await this.gate.lowerStock(voucher, fencingToken);
+      else if (gateStock > 0) selling.push(voucher.id);
+      if (gateStock !== undefined && gateStock > voucher.stock) overstocked.push(voucher);
     }
+    // First, because a closed gate turns everyone away.
     await this.openGates(closed, fencingToken);
+    // Vouchers are also sold without the gate: through another route, or by a worker whose job Redis has lost.
+    await this.addMissingBuyers(selling, fencingToken);
+    for (const voucher of overstocked) await this.gate.lowerStock(voucher, fencingToken);
     const existing = new Set(vouchers.map(({ id }) => id));
     for (const id of known) if (!existing.has(id)) await this.gate.remove(id);
   }
@@ -79,6 +85,27 @@ export class Reconciler {
   private async moveOverdue(): Promise<void> {
     for (const id of await this.reservations.listOlderThan(OVERDUE_MS, BATCH_SIZE)) {
       if (!(await this.queue.getJob(id))) await this.reservations.returnToOutbox(id);
+    }
+  }
+
+  /**
+   * Compares buyers, because the stock hides an order while reservations are on their way to the database. All gates
+   * share one count in Redis and one in the database, since each handles the whole backlog of reservations.
+   */
+  private async addMissingBuyers(voucherIds: number[], fence: number): Promise<void> {
+    if (voucherIds.length === 0) return;
+    const { reserved, others } = await this.gate.countBuyers(voucherIds);
+    const counts = await this.orders
+      .createQueryBuilder()
+      .select(['voucherId', 'COUNT(buyerId) AS buyers'])
+      .where({ voucherId: In(voucherIds), id: Not(In(reserved)) })
+      .groupBy('voucherId')
+      .getRawMany<{ voucherId: number; buyers: string }>();
+    for (const { voucherId, buyers } of counts) {
+      if (Number(buyers) === others.get(voucherId)) continue;
+      const where = { voucherId, buyerId: Not(IsNull()) };
+      const orders = await this.orders.find({ select: { id: true, userId: true }, where });
+      await this.gate.addBuyers(voucherId, new Map(orders.map(({ userId, id }) => [userId, id])), fence);
     }
   }
 
