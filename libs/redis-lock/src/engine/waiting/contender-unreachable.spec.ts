@@ -67,3 +67,20 @@ test('A caller that waited locally gets a timeout, not an unreachable store, if 
   expect(await waiting).toBeInstanceOf(LockTimeoutError);
   await client.close();
 });
+
+test('A caller that has left frees the key if its attempt runs after its release, and loses its reply', async () => {
+  const store = new MemoryLockStore();
+  const acquire = store.acquire.bind(store);
+  jest.spyOn(store, 'acquire').mockImplementationOnce(async (command) => {
+    const { key, member, leaseMs, withinMs } = command;
+    command.stillWanted?.();
+    await new Promise((resolve) => setTimeout(resolve, 100));
+    await acquire({ key, member, leaseMs, withinMs });
+    throw new LockUnavailableError(key, 'the reply was lost');
+  });
+  const client = createLockClient({ store });
+  const left = client.acquire('order', { wait: '50ms' }).catch(() => 'left');
+  await jest.advanceTimersByTimeAsync(200);
+  expect([await left, await store.inspect('order')]).toEqual(['left', { status: 'free' }]);
+  await client.close();
+});
