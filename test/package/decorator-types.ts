@@ -194,15 +194,6 @@ export class Refused {
   @LockedHandler('pay:<params.id>', { when: () => true })
   async handleWhen(): Promise<void> {}
 
-  // The decorator's own line must have no error, such as one about onBusy.
-  @Locked('all', {
-    // @ts-expect-error this is no duration
-    wait: '2 sec',
-  })
-  async mistyped(): Promise<number> {
-    return 1;
-  }
-
   // @ts-expect-error these options may contain onBusy: 'skip'
   @Locked('all', anyOptions)
   async skipsPerhaps(): Promise<number> {
@@ -260,3 +251,8 @@ export async function values(locks: LockService): Promise<number> {
   void done.value;
   return done.ran ? done.value : done.reason.length;
 }
+
+// @ts-expect-error this is no duration
+const mistyped = Locked('all', { wait: '2 sec' });
+type ErrorOfMistyped = keyof Parameters<typeof mistyped<() => Promise<number>>>[2];
+export const namesTheOption: Extract<ErrorOfMistyped, `wait ${string}`> extends never ? false : true = true;

@@ -18,7 +18,7 @@ export class Output {
 
   constructor({ json = false, color = true }: OutputFlags) {
     this.isJson = json;
-    this.style = color && process.stdout.isTTY ? styleText : (_, text): string => text;
+    this.style = color && process.stdout.isTTY && !process.env['NO_COLOR'] ? styleText : (_, text): string => text;
   }
 
   /** The terminal's width in characters; undefined without a terminal, where lines have no limit. */

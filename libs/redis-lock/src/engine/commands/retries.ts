@@ -5,10 +5,12 @@ import { sleep } from '../../shared/time.js';
 import { isPaused } from '../../store/store-errors.js';
 import { UNREACHABLE_FRACTION } from './command-timeout.js';
 
-/** How many command timeouts the retries may take in total. Detecting a dead connection takes two. */
-const MAX_TIMEOUTS = 3;
-
 const BACKOFF = { initialMs: 20, maxMs: 250 };
+
+/** How long retries may usually take in total. Detecting a dead connection takes two timeouts. */
+export function retryLimitMs(commandTimeoutMs: number): number {
+  return 3 * commandTimeoutMs;
+}
 
 /** Decides whether and when {@link retry} tries again. */
 export interface RetrySchedule {
@@ -41,7 +43,7 @@ export class RetryPolicy implements RetrySchedule {
     private readonly started: Moment,
     private readonly retryForMs?: number,
   ) {
-    this.limitMs = retryForMs ?? MAX_TIMEOUTS * commandTimeoutMs;
+    this.limitMs = retryForMs ?? retryLimitMs(commandTimeoutMs);
   }
 
   nextDelayMs(error: unknown): number | undefined {
@@ -49,7 +51,7 @@ export class RetryPolicy implements RetrySchedule {
     const { commandTimeoutMs, retryForMs } = this;
     const elapsedMs = elapsedSince(this.started);
     // The pause is our own doing, so it must not use up the caller's time.
-    if (isPaused(error)) this.limitMs = Math.max(this.limitMs, elapsedMs + MAX_TIMEOUTS * commandTimeoutMs);
+    if (isPaused(error)) this.limitMs = Math.max(this.limitMs, elapsedMs + retryLimitMs(commandTimeoutMs));
     const isRefusal =
       !error.mayHaveRun && !error.recovering && elapsedMs - this.sentMs < UNREACHABLE_FRACTION * commandTimeoutMs;
     if (isRefusal && this.failures > 0 && retryForMs === undefined) return undefined;

@@ -84,3 +84,38 @@ test('A caller that has left frees the key if its attempt runs after its release
   expect([await left, await store.inspect('order')]).toEqual(['left', { status: 'free' }]);
   await client.close();
 });
+
+test('A caller ignores a late reply that gives it the lock, once a retry has found a later holder', async () => {
+  const store = new MemoryLockStore();
+  const [client, other] = [createLockClient({ store, commandTimeout: 300 }), createLockClient({ store })];
+  const acquire = store.acquire.bind(store);
+  jest.spyOn(store, 'acquire').mockImplementationOnce(async (command) => {
+    const reply = await acquire(command);
+    return new Promise((resolve) => setTimeout(resolve, 1_000, reply));
+  });
+  const work = jest.fn();
+  const running = client.run('order', work);
+  await store.release({ key: 'order', member: (await other.inspect('order')).holders[0]?.member ?? '', minHoldMs: 0 });
+  const theirs = await other.acquire('order');
+  await jest.advanceTimersByTimeAsync(2_000);
+  expect(work).not.toHaveBeenCalled();
+  await Promise.all([theirs.release(), running, jest.advanceTimersByTimeAsync(100)]);
+  await Promise.all([client.close(), other.close()]);
+});
+
+test("A nested call for a permit that its holder doesn't await is not retried after its wait", async () => {
+  const store = new MemoryLockStore();
+  const client = createLockClient({ store, commandTimeout: 300, logger: { warn: () => undefined } });
+  const pool = client.semaphore('exports', { permits: 3 });
+  const acquire = jest.spyOn(store, 'acquire');
+  let failedAt: number | undefined;
+  const started = Date.now();
+  const outer = pool.run(async () => {
+    acquire.mockReturnValue(new Promise(() => undefined));
+    pool.run(() => undefined, { wait: '40ms' }).catch(() => (failedAt = Date.now() - started));
+    await new Promise((resolve) => setTimeout(resolve, 2_000));
+  });
+  await Promise.all([outer, jest.advanceTimersByTimeAsync(2_000)]);
+  expect(failedAt).toBeLessThan(310);
+  await client.close();
+});
