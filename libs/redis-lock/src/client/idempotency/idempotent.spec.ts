@@ -35,3 +35,13 @@ test('a call whose client closes during its first read is told of the shutdown',
   fail(new LockUnavailableError('a', 'the client was closed', { retryable: false }));
   await expect(call).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' });
 });
+
+test('so is a call whose client closes during its read under the lock', async () => {
+  const locks = createLockClient({ store: 'memory', shutdown: { drain: 0 }, logger: { warn: () => undefined } });
+  const closed = new LockUnavailableError('a', 'the client was closed', { retryable: false });
+  jest
+    .spyOn(coreOf(locks).deps.store.answers!, 'read')
+    .mockResolvedValueOnce(undefined)
+    .mockImplementationOnce(async () => locks.close().then(async () => Promise.reject(closed)));
+  await expect(locks.idempotent('a', () => 1, { wait: 100 })).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' });
+});
