@@ -84,22 +84,27 @@ export class MixedWorld extends World {
   }
 
   /**
-   * Until when the Redis keys of a free lock may remain, if all of its waiters' clients have closed during a fault.
+   * Until when the Redis keys of a free lock, or its queue in memory, may remain, if all of its waiters' clients have closed during a fault.
    *
    * @returns {[key: string, until: number][]}
    */
   abandonedKeys() {
     const [server] = this.servers;
-    if (!server) return [];
-    server.tick(this.scheduler.now);
+    server?.tick(this.scheduler.now);
     const closed = this.rules.closedInFault.map(([node]) => this.storeOf(node).instance);
     return [...this.lastCommandAt].flatMap(([key, at]) => {
       const lock = `lock:{${key}}`;
-      const waiters = [...grantedOn(server, lock), ...waitersOn(server, lock)];
+      const waiters = server ? [...grantedOn(server, lock), ...waitersOn(server, lock)] : this.#waitersInMemory(key);
       const isAbandoned = waiters.length > 0 && waiters.every((member) => closed.includes(clientOf(member)));
-      if (!isAbandoned || holdersOn(server, lock).length > 0) return [];
+      if (!isAbandoned || (server && holdersOn(server, lock).length > 0)) return [];
       return [lock, `${lock}:queue`, `${lock}:members`].map((name) => [name, at + GRANT_KEY_MS + 1]);
     });
+  }
+
+  /** @param {string} key @returns {string[]} */
+  #waitersInMemory(key) {
+    const { queues, shares } = /** @type {any} */ (this.store);
+    return [...queues.waitersOf(key), ...shares.queues.waitersOf(key)].map(({ member }) => member);
   }
 
   async #watch() {
