@@ -2,7 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { LockService } from 'nestjs-redis-lock';
+import { filter, firstValueFrom, take, toArray } from 'rxjs';
 import { DataSource } from 'typeorm';
+import { LiveSale } from '../../apps/flash-sale/src/page/live-sale.js';
 import type { ServerProcess } from '../../testkit/servers/server-process.mjs';
 import { describeWithServers } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
@@ -141,6 +143,55 @@ describeWithServers('The example app', () => {
     const response = await sale.buy(voucherId, 7).finally(() => sale.redis.resume());
     expect(response).toMatchObject({ status: 503, body: { error: 'OUTCOME_UNKNOWN' } });
     expect(await sale.buy(voucherId, 7)).toMatchObject({ status: 400, body: { orderId: expect.any(String) } });
+  });
+
+  /** Locks a table during `work`, which can count the queries that wait for it and contain some text. */
+  async function whileLocked<T>(
+    table: string,
+    work: (countBlocked: (text: string) => Promise<number>) => Promise<T>,
+  ): Promise<T> {
+    const runner = sale.other.app.get(DataSource).createQueryRunner();
+    await runner.query(`LOCK TABLES ${table} WRITE`);
+    const blocked =
+      "SELECT id FROM information_schema.processlist WHERE state LIKE 'Waiting for table%' AND INSTR(info, ?)";
+    try {
+      return await work(async (text) => (await runner.manager.query<unknown[]>(blocked, [text])).length);
+    } finally {
+      await runner.query('UNLOCK TABLES');
+      await runner.release();
+    }
+  }
+
+  test('keeps one query for the page while the orders are locked, and goes on reporting', async () => {
+    await sale.newVoucher();
+    const reports = sale.app.app.get(LiveSale).events.pipe(filter(({ type }) => type === 'sale'));
+    await whileLocked('voucher_order', async (countBlocked) => {
+      const away = { data: { away: ['The database'] } };
+      expect(await firstValueFrom(reports.pipe(take(2), toArray()))).toMatchObject([away, away]);
+      expect(await countBlocked('COUNT(buyerId) FROM')).toBe(1);
+    });
+    expect(await firstValueFrom(reports)).toMatchObject({ data: { books: { stock: 10 } } });
+  });
+
+  test('keeps one query for closed gates while the vouchers are locked', async () => {
+    await whileLocked('seckill_voucher', async (countBlocked) => {
+      for (const user of [1, 2]) expect(await sale.buy(987_654, user)).toMatchObject({ status: 503 });
+      expect(await countBlocked('987654')).toBe(1);
+    });
+    await waitFor(async () => (await sale.buy(987_654, 1)).status === 404);
+  });
+
+  test("keeps an order's stream open for longer than the time limit of a read", async () => {
+    const { orderId } = (await sale.buy(await sale.newVoucher(), 7)).body;
+    await sale.settled(orderId);
+    const { stream } = await whileLocked('voucher_order', async (countBlocked) => {
+      const events = sale.follow(orderId);
+      await waitFor(() => countBlocked(String(orderId)));
+      // Starts after the stream's query, so a time limit would have ended the stream first.
+      expect(await sale.app.get(`/voucher-order/${String(orderId)}`)).toMatchObject({ status: 503 });
+      return { stream: events };
+    });
+    expect(await stream).toContain('"status":"persisted"');
   });
 
   test("waits for slow orders, even if they occupy all of a node's connections", async () => {

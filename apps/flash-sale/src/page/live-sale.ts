@@ -5,7 +5,7 @@ import { Repository } from 'typeorm';
 import { OpenStreams } from '../http/open-streams.js';
 import { AppConfig } from '../config/app-config.js';
 import { withTimeLimit } from '../outage/time-limit.js';
-import { BooksService } from '../queued/books.service.js';
+import { BooksService, type StoredSale } from '../queued/books.service.js';
 import { SaleRedis } from '../queued/sale-redis.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import { DemoControl } from './demo-control.js';
@@ -17,6 +17,7 @@ const POLL_INTERVAL_MS = 500;
 export class LiveSale {
   /** One stream for all viewers. It polls only while there is a viewer. */
   readonly events: Observable<MessageEvent>;
+  private pendingQuery?: Promise<StoredSale | undefined>;
 
   constructor(
     @InjectRepository(SeckillVoucher) private readonly vouchers: Repository<SeckillVoucher>,
@@ -58,12 +59,20 @@ export class LiveSale {
   }
 
   private async readNewest(): Promise<Pick<SaleReport, 'books' | 'beginsAt' | 'endedAt'>> {
-    const [newest] = await withTimeLimit(this.vouchers.find({ order: { id: 'DESC' }, take: 1 }));
-    if (!newest) return {};
-    const books = await this.books.readAvailable(newest.id);
+    // A query keeps its connection after the time limit, so a new one for each poll would fill the pool.
+    this.pendingQuery ??= this.queryNewest().finally(() => (this.pendingQuery = undefined));
+    const sale = await withTimeLimit(this.pendingQuery);
+    if (!sale) return {};
+    const books = await this.books.addGateIfAvailable(sale);
+    const newest = sale.voucher;
     const now = new Date();
     const beginsAt = now < newest.begin ? newest.begin.getTime() : undefined;
     const endedAt = now >= newest.end ? newest.end.getTime() : undefined;
     return { books, beginsAt, endedAt };
+  }
+
+  private async queryNewest(): Promise<StoredSale | undefined> {
+    const [newest] = await this.vouchers.find({ order: { id: 'DESC' }, take: 1 });
+    return newest && this.books.query(newest.id);
   }
 }

@@ -17,11 +17,10 @@ export class ClosedGate {
     if (!this.isQuerying) {
       this.isQuerying = true;
       try {
-        await withTimeLimit(this.sale.findOnSale(voucherId));
+        // The query outlasts the time limit, and keeps its connection until it ends.
+        await withTimeLimit(this.sale.findOnSale(voucherId).finally(() => (this.isQuerying = false)));
       } catch (error) {
         if (error instanceof HttpException) return error;
-      } finally {
-        this.isQuerying = false;
       }
     }
     return new ServiceUnavailableException('The sale is not open, please try again');
