@@ -132,6 +132,7 @@ describeWithServers('the queued route', () => {
       const voucherId = await sale.newVoucher();
       const { orderId } = (await sale.app.buy(voucherId, '', 7)).body;
       await waitFor(async () => (await sale.books(voucherId)).gateStock === 9);
+      await waitFor(() => sale.app.redis.hexists(`sale:{sale}:buyers:${voucherId}`, '7'));
       const refusal = { status: 400, message: 'User has already purchased', body: { orderId } };
       expect(await sale.buy(voucherId, 7, sale.other)).toMatchObject(refusal);
     });

@@ -50,13 +50,14 @@ return 1`;
 /**
  * Adds buyers to a gate, unless a later holder of the lock has rebuilt it.
  *
- * KEYS: the gate, its buyers. ARGV: fencing token, and pairs of user and order. Returns 1, or 0 if nothing changed.
+ * KEYS: the gate, its buyers. ARGV: fencing token, and pairs of user and order.
+ * Returns the number of buyers without the field `none`, or 0 if nothing changed.
  */
 const ADD_BUYERS = /* lua */ `
 local fence = redis.call('HGET', KEYS[1], 'fence')
 if not fence or tonumber(fence) > tonumber(ARGV[1]) or redis.call('EXISTS', KEYS[2]) == 0 then return 0 end
 redis.call('HSET', KEYS[2], (table.unpack or unpack)(ARGV, 2))
-return 1`;
+return redis.call('HLEN', KEYS[2]) - 1`;
 
 /**
  * Counts the buyers of several gates, and reads the reservations at the same moment.
@@ -99,7 +100,7 @@ declare module 'ioredis' {
     closeGate(...args: (string | number)[]): Result<0 | 1, Context>;
     openGate(...args: (string | number)[]): Result<0 | 1, Context>;
     lowerGate(...args: (string | number)[]): Result<0 | 1, Context>;
-    addBuyers(...args: (string | number)[]): Result<0 | 1, Context>;
+    addBuyers(...args: (string | number)[]): Result<number, Context>;
     countBuyers(numberOfKeys: number, keys: string[]): Result<[reserved: string[], counts: number[]], Context>;
   }
 }

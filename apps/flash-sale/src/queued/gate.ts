@@ -2,7 +2,7 @@ import { Injectable, Logger } from '@nestjs/common';
 import { ReplyError } from 'ioredis';
 import type { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import type { Refusal } from '../seckill/refusal.js';
-import { parseReservation } from './reservation.js';
+import { parseReservation, type Reservation } from './reservation.js';
 import { SaleRedis } from './sale-redis.js';
 
 export type ReserveResult =
@@ -90,20 +90,20 @@ export class Gate {
     await this.redis.client.lowerGate(this.gateKey(voucher.id), fencingToken, voucher.stock);
   }
 
-  /** Returns all reservations, and for each voucher how many other buyers its gate knows. */
-  async countBuyers(voucherIds: number[]): Promise<{ reserved: string[]; others: Map<number, number> }> {
+  /** Returns all reservations, and for each voucher how many buyers its gate knows, with a reservation or an order. */
+  async countBuyers(voucherIds: number[]): Promise<{ reserved: Reservation[]; known: Map<number, number> }> {
     const keys = [this.redis.key('reserved'), ...voucherIds.map((id) => this.buyersKey(id))];
     const [reserved, counts] = await this.redis.client.countBuyers(keys.length, keys);
-    const byVoucher = Map.groupBy(reserved, (id) => parseReservation(id).voucherId);
-    const others = new Map(voucherIds.map((id, i) => [id, (counts[i] ?? 0) - (byVoucher.get(id)?.length ?? 0)]));
-    return { reserved, others };
+    const known = new Map(voucherIds.map((id, i) => [id, counts[i] ?? 0]));
+    return { reserved: reserved.map(parseReservation), known };
   }
 
-  /** Makes the gate refuse these users, without closing it. */
-  async addBuyers(voucherId: number, buyers: Buyers, fencingToken: number): Promise<void> {
-    for (const batch of inBatches(buyers)) {
-      await this.redis.client.addBuyers(this.gateKey(voucherId), this.buyersKey(voucherId), fencingToken, ...batch);
-    }
+  /** Makes the gate refuse these users, without closing it. Returns how many buyers it knows, or 0 if it took none. */
+  async addBuyers(voucherId: number, buyers: Buyers, fencingToken: number): Promise<number> {
+    const keys = [this.gateKey(voucherId), this.buyersKey(voucherId)];
+    let known = 0;
+    for (const batch of inBatches(buyers)) known = await this.redis.client.addBuyers(...keys, fencingToken, ...batch);
+    return known;
   }
 
   /** Removes the gate of a deleted voucher. */

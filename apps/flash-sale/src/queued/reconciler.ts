@@ -18,6 +18,8 @@ const DAY = 86_400_000;
 /** A reservation should have become an order by this age. */
 const OVERDUE_MS = 30_000;
 const BATCH_SIZE = 100;
+/** How many orders the queue may have persisted since one that the gate has missed. */
+const NEWER_ORDERS = 1_000;
 const UNFINISHED: JobType[] = ['wait', 'active', 'delayed', 'prioritized'];
 
 /**
@@ -45,18 +47,16 @@ export class Reconciler {
     const vouchers = await this.vouchers.findBy([{ end: MoreThan(new Date(Date.now() - DAY)) }, { id: In(known) }]);
     const closed: SeckillVoucher[] = [];
     const selling: number[] = [];
-    const overstocked: SeckillVoucher[] = [];
     for (const voucher of vouchers) {
       const gateStock = await this.gate.readStock(voucher);
       if (gateStock === undefined) closed.push(voucher);
       else if (gateStock > 0) selling.push(voucher.id);
-      if (gateStock !== undefined && gateStock > voucher.stock) overstocked.push(voucher);
+      // Vouchers are also sold without the gate: through another route, or by a worker whose job Redis has lost.
+      if (gateStock !== undefined && gateStock > voucher.stock) await this.gate.lowerStock(voucher, fencingToken);
     }
     // First, because a closed gate turns everyone away.
     await this.openGates(closed, fencingToken);
-    // Vouchers are also sold without the gate: through another route, or by a worker whose job Redis has lost.
     await this.addMissingBuyers(selling, fencingToken);
-    for (const voucher of overstocked) await this.gate.lowerStock(voucher, fencingToken);
     const existing = new Set(vouchers.map(({ id }) => id));
     for (const id of known) if (!existing.has(id)) await this.gate.remove(id);
   }
@@ -94,19 +94,40 @@ export class Reconciler {
    */
   private async addMissingBuyers(voucherIds: number[], fence: number): Promise<void> {
     if (voucherIds.length === 0) return;
-    const { reserved, others } = await this.gate.countBuyers(voucherIds);
+    const { reserved, known } = await this.gate.countBuyers(voucherIds);
+    // Counts users, as the gate does: one user may have two orders, or an order and a reservation.
+    const holders = new Map(reserved.map(({ voucherId, userId }) => [`${voucherId}-${userId}`, voucherId]));
+    const holdersByVoucher = Map.groupBy(holders.values(), (voucherId) => voucherId);
     const counts = await this.orders
       .createQueryBuilder()
-      .select(['voucherId', 'COUNT(buyerId) AS buyers'])
-      .where({ voucherId: In(voucherIds), id: Not(In(reserved)) })
+      .select(['voucherId', 'COUNT(DISTINCT buyerId) AS buyers'])
+      .where({ voucherId: In(voucherIds) })
+      .andWhere(holders.size > 0 ? "CONCAT(voucherId, '-', buyerId) NOT IN (:...holders)" : 'TRUE')
+      .setParameter('holders', [...holders.keys()])
       .groupBy('voucherId')
       .getRawMany<{ voucherId: number; buyers: string }>();
     for (const { voucherId, buyers } of counts) {
-      if (Number(buyers) === others.get(voucherId)) continue;
-      const where = { voucherId, buyerId: Not(IsNull()) };
-      const orders = await this.orders.find({ select: { id: true, userId: true }, where });
-      await this.gate.addBuyers(voucherId, new Map(orders.map(({ userId, id }) => [userId, id])), fence);
+      const expected = Number(buyers) + (holdersByVoucher.get(voucherId)?.length ?? 0);
+      const missing = expected - (known.get(voucherId) ?? 0);
+      if (missing > 0) await this.addNewestBuyers(voucherId, missing + NEWER_ORDERS, expected, fence);
     }
+  }
+
+  /** Reads further back only while the gate knows too few buyers, because a long sale has too many orders to reload. */
+  private async addNewestBuyers(voucherId: number, limit: number, expected: number, fence: number): Promise<void> {
+    const orders = await this.orders
+      .createQueryBuilder()
+      .select(['id', 'userId'])
+      .where({ voucherId, buyerId: Not(IsNull()) })
+      .orderBy('insertId', 'DESC')
+      .limit(limit)
+      .getRawMany<{ id: string; userId: string }>();
+    const buyers = new Map(orders.map(({ userId, id }) => [Number(userId), id]));
+    const known = await this.gate.addBuyers(voucherId, buyers, fence);
+    if (known >= expected) return;
+    if (known > 0 && orders.length === limit) await this.addNewestBuyers(voucherId, limit * 10, expected, fence);
+    // Redis has lost the gate's buyers. Without a rebuild, every tick would read the orders again.
+    else await this.gate.close(voucherId, fence);
   }
 
   /** Closes the gates first, because anything sold during the count would be sold twice. */
