@@ -5,12 +5,10 @@ import { sleep } from '../../shared/time.js';
 import { isPaused } from '../../store/store-errors.js';
 import { UNREACHABLE_FRACTION } from './command-timeout.js';
 
-const BACKOFF = { initialMs: 20, maxMs: 250 };
+/** How many command timeouts the retries may take in total. Detecting a dead connection takes two. */
+const MAX_TIMEOUTS = 3;
 
-/** How long retries may usually take in total. Detecting a dead connection takes two timeouts. */
-export function retryLimitMs(commandTimeoutMs: number): number {
-  return 3 * commandTimeoutMs;
-}
+const BACKOFF = { initialMs: 20, maxMs: 250 };
 
 /** Decides whether and when {@link retry} tries again. */
 export interface RetrySchedule {
@@ -37,13 +35,15 @@ export class RetryPolicy implements RetrySchedule {
   /**
    * @param retryForMs how long to retry any retryable error. Without it, a store that is reachable but rejects the
    * command (because it's full, for example) gets only one retry.
+   * @param deadlineMs ends the retries earlier, in ms since the start.
    */
   constructor(
     private readonly commandTimeoutMs: number,
     private readonly started: Moment,
     private readonly retryForMs?: number,
+    private readonly deadlineMs: number = Infinity,
   ) {
-    this.limitMs = retryForMs ?? retryLimitMs(commandTimeoutMs);
+    this.limitMs = retryForMs ?? MAX_TIMEOUTS * commandTimeoutMs;
   }
 
   nextDelayMs(error: unknown): number | undefined {
@@ -51,12 +51,13 @@ export class RetryPolicy implements RetrySchedule {
     const { commandTimeoutMs, retryForMs } = this;
     const elapsedMs = elapsedSince(this.started);
     // The pause is our own doing, so it must not use up the caller's time.
-    if (isPaused(error)) this.limitMs = Math.max(this.limitMs, elapsedMs + retryLimitMs(commandTimeoutMs));
+    if (isPaused(error)) this.limitMs = Math.max(this.limitMs, elapsedMs + MAX_TIMEOUTS * commandTimeoutMs);
     const isRefusal =
       !error.mayHaveRun && !error.recovering && elapsedMs - this.sentMs < UNREACHABLE_FRACTION * commandTimeoutMs;
     if (isRefusal && this.failures > 0 && retryForMs === undefined) return undefined;
     const delayMs = Math.min(backoffDelay(this.failures++, BACKOFF), commandTimeoutMs / 4);
     this.sentMs = elapsedMs + delayMs;
+    if (this.sentMs >= this.deadlineMs && !isPaused(error)) return undefined;
     // Always allow one retry: a blocked event loop can use up all the time before the first command is even sent.
     if (this.failures === 1 && retryForMs === undefined) return delayMs;
     return this.sentMs < this.limitMs ? delayMs : undefined;

@@ -2,7 +2,6 @@ import { elapsedSince, now, type Moment } from '../../shared/clock.js';
 import type { Deadlines } from '../../shared/deadlines.js';
 import { isLockError, LockArgumentError, LockBusyError, type LockError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
-import { retryLimitMs } from '../commands/retries.js';
 import type { Hold } from '../holding/hold.js';
 import type { HoldKeeper } from '../holding/hold-keeper.js';
 import type { Mutex } from '../holding/mutex.js';
@@ -70,9 +69,8 @@ export class Reentry {
     try {
       if (fitsBeside(parent, settings) && !(await isAwaitedNow(parent))) {
         // It must not queue for a permit: its holder may await it later, and all holders would then wait for each other.
-        const retryMs =
-          request.remainingMs < retryLimitMs(this.deps.settings.commandTimeoutMs) ? request.remainingMs : undefined;
-        const attempt = { ...settings, reentrant: false, waitMs: 0, retryMs, skipsRefusalEvent: true };
+        const retryDeadlineMs = request.remainingMs;
+        const attempt = { ...settings, reentrant: false, waitMs: 0, retryDeadlineMs, skipsRefusalEvent: true };
         const own = await acquire(key, attempt).catch(() => undefined);
         if (own) return own;
         if (request.remainingMs <= 0) throw noReplyError(key.text, request.elapsedMs);

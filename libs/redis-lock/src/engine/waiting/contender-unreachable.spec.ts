@@ -119,3 +119,19 @@ test("A nested call for a permit that its holder doesn't await is not retried af
   expect(failedAt).toBeLessThan(310);
   await client.close();
 });
+
+test('A nested call for a permit retries a refusal only once, however short its wait is', async () => {
+  const store = new MemoryLockStore();
+  const client = createLockClient({ store, logger: { warn: () => undefined } });
+  const pool = client.semaphore('exports', { permits: 3 });
+  const acquire = jest.spyOn(store, 'acquire');
+  const outer = pool.run(async () => {
+    acquire.mockClear().mockRejectedValue(new LockUnavailableError('exports', 'it is full', { mayHaveRun: false }));
+    const inner = pool.run(() => 'ran', { wait: '2s' });
+    await new Promise((resolve) => setTimeout(resolve, 50));
+    return inner;
+  });
+  const [result] = await Promise.all([outer, jest.advanceTimersByTimeAsync(3_000)]);
+  expect([result, acquire.mock.calls.length]).toEqual(['ran', 2]);
+  await client.close();
+});
