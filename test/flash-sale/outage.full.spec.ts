@@ -1,10 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { LockService } from 'nestjs-redis-lock';
 import { filter, firstValueFrom, take, toArray } from 'rxjs';
 import { DataSource } from 'typeorm';
 import { LiveSale } from '../../apps/flash-sale/src/page/live-sale.js';
+import { BooksService } from '../../apps/flash-sale/src/queued/books.service.js';
 import type { ServerProcess } from '../../testkit/servers/server-process.mjs';
 import { describeWithServers } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
@@ -170,6 +171,14 @@ describeWithServers('The example app', () => {
       expect(await firstValueFrom(reports.pipe(take(2), toArray()))).toMatchObject([away, away]);
       expect(await countBlocked('COUNT(buyerId) FROM')).toBe(1);
     });
+    expect(await firstValueFrom(reports)).toMatchObject({ data: { books: { stock: 10 } } });
+  });
+
+  test("doesn't make the page's next viewer wait for a query that hangs", async () => {
+    await sale.newVoucher();
+    const reports = sale.app.app.get(LiveSale).events.pipe(filter(({ type }) => type === 'sale'));
+    jest.spyOn(sale.app.app.get(BooksService), 'queryNewest').mockReturnValueOnce(new Promise(() => undefined));
+    expect(await firstValueFrom(reports)).toMatchObject({ data: { away: ['The database'] } });
     expect(await firstValueFrom(reports)).toMatchObject({ data: { books: { stock: 10 } } });
   });
 

@@ -1,13 +1,10 @@
 import { Injectable, type MessageEvent } from '@nestjs/common';
-import { InjectRepository } from '@nestjs/typeorm';
-import { exhaustMap, map, merge, Observable, share, timer } from 'rxjs';
-import { Repository } from 'typeorm';
+import { exhaustMap, finalize, map, merge, Observable, share, timer } from 'rxjs';
 import { OpenStreams } from '../http/open-streams.js';
 import { AppConfig } from '../config/app-config.js';
 import { withTimeLimit } from '../outage/time-limit.js';
 import { BooksService, type StoredSale } from '../queued/books.service.js';
 import { SaleRedis } from '../queued/sale-redis.js';
-import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import { DemoControl } from './demo-control.js';
 import type { SaleReport } from './reports.js';
 
@@ -20,7 +17,6 @@ export class LiveSale {
   private pendingQuery?: Promise<StoredSale | undefined>;
 
   constructor(
-    @InjectRepository(SeckillVoucher) private readonly vouchers: Repository<SeckillVoucher>,
     private readonly books: BooksService,
     private readonly redis: SaleRedis,
     private readonly config: AppConfig,
@@ -30,6 +26,8 @@ export class LiveSale {
     const sale = timer(0, POLL_INTERVAL_MS).pipe(
       exhaustMap(() => this.readSale()),
       map((data) => ({ type: 'sale', data })),
+      // The query may hang on a dead connection, which the next viewer must not wait for.
+      finalize(() => (this.pendingQuery = undefined)),
     );
     this.events = merge(sale, this.subscribeToNodes()).pipe(share(), streams.untilShutdown());
   }
@@ -60,8 +58,10 @@ export class LiveSale {
 
   private async readNewest(): Promise<Pick<SaleReport, 'books' | 'beginsAt' | 'endedAt'>> {
     // A query keeps its connection after the time limit, so a new one for each poll would fill the pool.
-    this.pendingQuery ??= this.queryNewest().finally(() => (this.pendingQuery = undefined));
-    const sale = await withTimeLimit(this.pendingQuery);
+    const query = (this.pendingQuery ??= this.books.queryNewest());
+    await withTimeLimit(Promise.allSettled([query]));
+    this.pendingQuery = undefined;
+    const sale = await query;
     if (!sale) return {};
     const books = await this.books.addGateIfAvailable(sale);
     const newest = sale.voucher;
@@ -69,10 +69,5 @@ export class LiveSale {
     const beginsAt = now < newest.begin ? newest.begin.getTime() : undefined;
     const endedAt = now >= newest.end ? newest.end.getTime() : undefined;
     return { books, beginsAt, endedAt };
-  }
-
-  private async queryNewest(): Promise<StoredSale | undefined> {
-    const [newest] = await this.vouchers.find({ order: { id: 'DESC' }, take: 1 });
-    return newest && this.books.query(newest.id);
   }
 }

@@ -1,7 +1,5 @@
 import { Module } from '@nestjs/common';
-import { TypeOrmModule } from '@nestjs/typeorm';
 import { QueuedModule } from '../queued/queued.module.js';
-import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import { DemoControl } from './demo-control.js';
 import { LiveSale } from './live-sale.js';
 import { NodeReporter } from './node-reporter.js';
@@ -9,7 +7,7 @@ import { PageController } from './page.controller.js';
 import { ActionsController } from './actions.controller.js';
 
 @Module({
-  imports: [QueuedModule, TypeOrmModule.forFeature([SeckillVoucher])],
+  imports: [QueuedModule],
   controllers: [PageController, ActionsController],
   providers: [DemoControl, LiveSale, NodeReporter],
 })
