@@ -143,7 +143,7 @@ export const scriptRows = [
     reduced: IS_FULL_RUN,
     packages: { ...compiler, typeorm: '1.1.4', bullmq: '6.9.14' },
   },
-  { name: 'script-pnpm', what: 'No Nest, from git with pnpm', git: true, pnpm: '12.31.0', packages: compiler },
+  { name: 'script-pnpm', what: 'No Nest, from git with pnpm', git: true, pnpm: '12.32.0', packages: compiler },
   { name: 'script', what: 'No Nest, from the tarball', reduced: true, packages: compiler },
 ];
 
