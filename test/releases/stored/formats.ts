@@ -17,6 +17,7 @@ export const FORMATS: readonly Format[] = [
   { commit: 'b752980e1379e9254e054f91d4a62e8b8737566e' },
   { commit: 'ac4c6253fecbd4212e0b888cc38a796f667ca282' },
   { commit: '22b605662acc56f39bd5c8204aac02559d5a93b7' },
+  { commit: 'd9a499c6958fabdb5ae92903ff3e2280ddb9f062' },
 ];
 
 /** Whether `commit` stores what the commit `first` introduced. Both may be short hashes. */

@@ -5,6 +5,7 @@ import { instanceToPlain } from 'class-transformer';
 import type { Redis } from 'ioredis';
 import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise';
 import * as library from 'nestjs-redis-lock';
+import { isCandidateMember } from '../../../libs/redis-lock/src/store/layout.js';
 import { lookScript } from '../../../libs/redis-lock/src/store/redis/scripts/key-contents.js';
 import { Cleanup } from '../../../testkit/cleanup.mjs';
 import { startMariadb, startRedis } from '../../../testkit/servers/index.mjs';
@@ -149,6 +150,13 @@ function libraryTests(name: string): void {
       await locks.forceRelease('queued');
       expect((await next).fencingToken).toBeGreaterThan(tokens['queued']!);
     });
+
+    if (has('d9a499c'))
+      test("an election's candidate is told from a caller", async () => {
+        const marksOf = async (key: string): Promise<boolean[]> =>
+          (await locks.inspect(key)).waiters.map(({ member }) => isCandidateMember(member));
+        expect([await marksOf('contested'), await marksOf('queued')]).toEqual([[true], [false, false]]);
+      });
 
     test('permits are counted', async () => {
       const semaphore = await locks.inspect('semaphore');
