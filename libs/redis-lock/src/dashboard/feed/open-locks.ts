@@ -1,5 +1,6 @@
 import type { LockClient } from '../../client/lock-client.js';
 import { toLockDetails, type LockDetails } from '../../client/inspecting/lock-details.js';
+import { describeFreeKey } from '../../store/lock-store.js';
 import type { LockEvent, LockRow, OpenLock } from '../frames.js';
 import type { Waits } from '../reporting/messages.js';
 import { toHolder, toWaiters } from './lock-rows.js';
@@ -54,16 +55,7 @@ export class OpenLocks {
   }
 
   private blankLock(key: string): OpenLock {
-    const lock = toLockDetails({
-      key,
-      holders: [],
-      waiters: [],
-      queued: 0,
-      limit: undefined,
-      restMs: undefined,
-      handedOff: false,
-    });
-    return this.toOpenLock(lock, undefined);
+    return this.toOpenLock(toLockDetails(describeFreeKey(key)), undefined);
   }
 
   private toOpenLock(lock: LockDetails, before: OpenLock | undefined): OpenLock {

@@ -1,6 +1,7 @@
 import { notWantedError } from '../store-errors.js';
 import {
   ALWAYS_UP,
+  describeFreeKey,
   NO_INBOX,
   type AcquireCommand,
   type AcquireReply,
@@ -31,15 +32,7 @@ export class PassThroughLockStore
 {
   readonly neverFails = true;
   readonly admin: LockAdmin = {
-    describe: async (key) => ({
-      key,
-      holders: [],
-      waiters: [],
-      queued: 0,
-      limit: undefined,
-      restMs: undefined,
-      handedOff: false,
-    }),
+    describe: async (key) => describeFreeKey(key),
     list: async () => ({ locks: [], cursor: undefined }),
     force: async () => ({ released: [], removed: [], limit: undefined, reopened: false }),
   };

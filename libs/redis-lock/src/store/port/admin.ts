@@ -52,6 +52,11 @@ export interface LockDescription {
   readonly handedOff: boolean;
 }
 
+/** The description of a key that nobody holds or waits for. */
+export function describeFreeKey(key: string): LockDescription {
+  return { key, holders: [], waiters: [], queued: 0, limit: undefined, restMs: undefined, handedOff: false };
+}
+
 /** A member that holds a lock. */
 export interface DescribedHolder {
   readonly member: string;
