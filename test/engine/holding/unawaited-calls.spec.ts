@@ -301,6 +301,21 @@ describe('A call on a semaphore that its holder does not await', () => {
   });
 });
 
+test.each([undefined, 'running'] as const)(
+  'A lazy thenable that the work returns starts under the lock, and its calls re-enter, with coalesce: %s',
+  async (coalesce) => {
+    const client = fixture.client();
+    const nested = async () => client.run('order', ({ fencingToken }) => fencingToken, { wait: 100 });
+    let token = 0;
+    const query = (lock: LockHandle): PromiseLike<number> => {
+      token = lock.fencingToken;
+      // oxlint-disable-next-line unicorn/no-thenable -- like a query builder, which starts when it's awaited
+      return { then: (...handlers) => nested().then(...handlers) };
+    };
+    expect(await client.run('order', query, { coalesce })).toBe(token);
+  },
+);
+
 describe('A call whose await a callback hides', () => {
   const hidden = async (call: Call): Promise<unknown> =>
     new Promise((resolve, reject) => later(() => void call().then((value) => resolve(value), reject)));
