@@ -59,9 +59,10 @@ export function describeOrmRules(orms: OrmFixture): void {
     });
 
     test('that is taken first is re-entered inside', async () => {
-      const { orm, service, addInvoice } = await orms.node({ wait: '2s' });
+      const { orm, service, addInvoice, locks } = await orms.node({ wait: '2s' });
       await service.locked(async () => orm.transaction(addInvoice));
-      expect(await tables.numbers()).toEqual([1]);
+      await locks.run('invoice', () => orm.transaction(addInvoice));
+      expect(await tables.numbers()).toEqual([1, 2]);
     });
 
     test('lets a call that nobody awaits in only after the commit', async () => {
@@ -162,6 +163,7 @@ export function describeOrmRules(orms: OrmFixture): void {
       const pay = async (attempt: string, end: () => unknown) =>
         orm.transaction(async (tx) => [await service.once(async () => orm.pay(tx, attempt), hand(tx)), end()]);
       expect([await retried(pay), orms.warned()]).toEqual([['retry'], ['RESULT_NOT_RECORDED']]);
+      expect(nest.logs.of('warn')).toEqual([expect.stringContaining('"watchTransactions: false"')]);
     });
 
     test('inside holdLocks runs again after a rollback', async () => {
@@ -171,6 +173,18 @@ export function describeOrmRules(orms: OrmFixture): void {
           orm.transaction(async (tx) => [await service.once(async () => orm.pay(tx, attempt)), end()]),
         );
       expect([await retried(pay), orms.warned()]).toEqual([['retry'], []]);
+    });
+
+    test('that is handed tx inside holdLocks is told a remedy that works there', async () => {
+      const { orm, service, locks } = await orms.node();
+      const charges: string[] = [];
+      const charge = async (attempt: string, tx: unknown) => service.once(async () => charges.push(attempt), tx);
+      const inHold = async (work: (tx: unknown) => Promise<unknown>, end: () => unknown) =>
+        holdLocks(async () => orm.transaction(async (tx) => [await work(tx), end()]));
+      await expect(inHold(async (tx) => charge('first', tx), decline)).rejects.toThrow(Declined);
+      expect(nest.logs.of('warn')).toEqual([expect.stringMatching(/^\[RESULT_NOT_RECORDED].*locks\.detached\(\)/)]);
+      await retried(async (attempt, end) => inHold(async (tx) => locks.detached(async () => charge(attempt, tx)), end));
+      expect(charges).toEqual(['first', 'undone']);
     });
 
     test('that is not handed tx runs once, and logs both remedies, even if it calls a method that is', async () => {
