@@ -1,4 +1,5 @@
 import { expect, jest, test } from '@jest/globals';
+import { Logger } from '@nestjs/common';
 import { getRepositoryToken } from '@nestjs/typeorm';
 import type { Repository } from 'typeorm';
 import { Payment } from '../../apps/flash-sale/src/payments/payment.entity.js';
@@ -13,11 +14,13 @@ describeWithMariadb('POST /payments/callback', () => {
 
   test('books a payment once, however often the provider calls any node, and returns the same response each time', async () => {
     const inserts = payments().map((repository) => jest.spyOn(repository, 'insert'));
+    const warn = jest.spyOn(Logger.prototype, 'warn');
     const calls = [...nodes, ...nodes, ...nodes].map((node) => node.post('/payments/callback', callback('evt_1')));
     const [first, ...others] = await Promise.all(calls);
     expect(first).toMatchObject({ status: 200, body: { ...callback('evt_1'), bookedAt: expect.any(String) } });
     for (const other of others) expect(other).toMatchObject({ status: 200, body: first?.body });
     expect(inserts.flatMap(({ mock }) => mock.calls)).toHaveLength(1);
+    expect(warn).not.toHaveBeenCalledWith(expect.stringContaining('REPEAT_DIFFERS'));
   });
 
   test('books a payment once even if Redis has lost the result', async () => {

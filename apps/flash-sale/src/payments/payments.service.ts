@@ -20,6 +20,7 @@ export class PaymentsService {
       // A node booked the payment and crashed before it stored the result, or Redis has lost that result.
       if (!isDuplicateKey(error)) throw error;
     }
-    return this.payments.findOneByOrFail({ id });
+    // A repeat gets plain data, so the first call shouldn't get an entity.
+    return structuredClone(await this.payments.findOneByOrFail({ id }));
   }
 }
