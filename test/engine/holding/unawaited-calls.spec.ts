@@ -288,6 +288,21 @@ describe('A call on a semaphore that its holder does not await', () => {
     expect(await refusal).toMatchObject({ code: 'LOCK_UNAVAILABLE' });
   });
 
+  test.each(['READONLY', 'OOM'] as const)('reports an outage with %s, not a timeout', async (refusal) => {
+    const client = fixture.client();
+    const holder = async () => {
+      fixture.servers[0]!.refusal = refusal;
+      const calls = [400, 500, 600, 700].map(async (wait) =>
+        rejection(client.tryRun('uploads', () => 'ran', { permits: 5, wait })),
+      );
+      await fixture.sleep(1_000);
+      fixture.servers[0]!.refusal = undefined;
+      return calls;
+    };
+    const errors = await Promise.all(await client.run('uploads', holder, { permits: 5 }));
+    for (const error of errors) expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE' });
+  });
+
   test('re-enters if no permit is free and its holder awaits it later', async () => {
     const client = fixture.client();
     const upload = async (work: Call) => client.run('uploads', work, { permits: 2 });
@@ -301,20 +316,27 @@ describe('A call on a semaphore that its holder does not await', () => {
   });
 });
 
-test.each([undefined, 'running'] as const)(
-  'A lazy thenable that the work returns starts under the lock, and its calls re-enter, with coalesce: %s',
-  async (coalesce) => {
+describe('Work that returns another thenable than a promise', () => {
+  // oxlint-disable-next-line unicorn/no-thenable -- like Knex's transaction, or a query builder
+  const thenable = (start: Call): PromiseLike<unknown> => ({ then: (...handlers) => start().then(...handlers) });
+
+  test('awaits the calls that it has started', async () => {
     const client = fixture.client();
-    const nested = async () => client.run('order', ({ fencingToken }) => fencingToken, { wait: 100 });
-    let token = 0;
-    const query = (lock: LockHandle): PromiseLike<number> => {
-      token = lock.fencingToken;
-      // oxlint-disable-next-line unicorn/no-thenable -- like a query builder, which starts when it's awaited
-      return { then: (...handlers) => nested().then(...handlers) };
+    const work = () => {
+      const call = client.run('order', () => 'entered', { wait: 100 });
+      return thenable(() => call);
     };
-    expect(await client.run('order', query, { coalesce })).toBe(token);
-  },
-);
+    expect(await client.run('order', work)).toBe('entered');
+  });
+
+  test("doesn't make a lazy one's calls take turns", async () => {
+    const client = fixture.client();
+    const upload = async () => client.run('uploads', async () => fixture.sleep(100), { permits: 3 });
+    const started = fixture.now;
+    await client.run('uploads', () => thenable(async () => Promise.all([upload(), upload()])), { permits: 3 });
+    expect(fixture.now - started).toBeLessThan(150);
+  });
+});
 
 describe('A call whose await a callback hides', () => {
   const hidden = async (call: Call): Promise<unknown> =>
