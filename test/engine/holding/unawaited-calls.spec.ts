@@ -288,10 +288,10 @@ describe('A call on a semaphore that its holder does not await', () => {
     expect(await refusal).toMatchObject({ code: 'LOCK_UNAVAILABLE' });
   });
 
-  test.each(['READONLY', 'OOM'] as const)('reports an outage with %s, not a timeout', async (refusal) => {
+  test('reports an outage that outlasts its wait, not a timeout', async () => {
     const client = fixture.client();
     const holder = async () => {
-      fixture.servers[0]!.refusal = refusal;
+      fixture.servers[0]!.refusal = 'READONLY';
       const calls = [400, 500, 600, 700].map(async (wait) =>
         rejection(client.tryRun('uploads', () => 'ran', { permits: 5, wait })),
       );

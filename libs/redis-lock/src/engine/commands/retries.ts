@@ -35,7 +35,7 @@ export class RetryPolicy implements RetrySchedule {
   /**
    * @param retryForMs how long to retry any retryable error. Without it, a store that is reachable but rejects the
    * command (because it's full, for example) gets only one retry.
-   * @param deadlineMs ends the retries earlier, in ms since the start.
+   * @param deadlineMs the latest time for a retry, in ms since the start.
    */
   constructor(
     private readonly commandTimeoutMs: number,
@@ -55,9 +55,10 @@ export class RetryPolicy implements RetrySchedule {
     const isRefusal =
       !error.mayHaveRun && !error.recovering && elapsedMs - this.sentMs < UNREACHABLE_FRACTION * commandTimeoutMs;
     if (isRefusal && this.failures > 0 && retryForMs === undefined) return undefined;
-    const delayMs = Math.min(backoffDelay(this.failures++, BACKOFF), commandTimeoutMs / 4);
+    const leftMs = isPaused(error) ? Infinity : this.deadlineMs - elapsedMs;
+    if (leftMs <= 0) return undefined;
+    const delayMs = Math.min(backoffDelay(this.failures++, BACKOFF), commandTimeoutMs / 4, leftMs);
     this.sentMs = elapsedMs + delayMs;
-    if (this.sentMs >= this.deadlineMs && !isPaused(error)) return undefined;
     // Always allow one retry: a blocked event loop can use up all the time before the first command is even sent.
     if (this.failures === 1 && retryForMs === undefined) return delayMs;
     return this.sentMs < this.limitMs ? delayMs : undefined;

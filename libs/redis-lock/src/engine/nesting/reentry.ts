@@ -1,13 +1,6 @@
 import { elapsedSince, now, type Moment } from '../../shared/clock.js';
 import type { Deadlines } from '../../shared/deadlines.js';
-import {
-  isLockError,
-  LockArgumentError,
-  LockBusyError,
-  LockTimeoutError,
-  LockUnavailableError,
-  type LockError,
-} from '../../shared/lock.errors.js';
+import { isLockError, LockArgumentError, LockBusyError, type LockError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
 import type { Hold } from '../holding/hold.js';
 import type { HoldKeeper } from '../holding/hold-keeper.js';
@@ -73,23 +66,17 @@ export class Reentry {
   async reenter(request: LockRequest, parent: LockScope): Promise<ScopeHandle> {
     const { key, settings } = request;
     const { requests, acquire } = this.deps;
-    let failure: unknown;
     try {
       if (fitsBeside(parent, settings) && !(await isAwaitedNow(parent))) {
         // It must not queue for a permit: its holder may await it later, and all holders would then wait for each other.
         const retryDeadlineMs = request.remainingMs;
         const attempt = { ...settings, reentrant: false, waitMs: 0, retryDeadlineMs, skipsRefusalEvent: true };
-        const own = await acquire(key, attempt).catch((error: unknown) => void (failure = error));
+        const own = await acquire(key, attempt).catch(() => undefined);
         if (own) return own;
         if (request.remainingMs <= 0) throw noReplyError(key.text, request.elapsedMs);
       }
-      const entered = await this.enter(request, parent);
-      failure = undefined;
-      return entered ?? (await requests.enqueue(request, now()));
-    } catch (thrown) {
-      // Permits may have been free, so a timeout would hide the outage.
-      const isOutage = thrown instanceof LockTimeoutError && failure instanceof LockUnavailableError;
-      const error = isOutage ? noReplyError(key.text, request.elapsedMs, failure) : thrown;
+      return (await this.enter(request, parent)) ?? (await requests.enqueue(request, now()));
+    } catch (error) {
       if (isLockError(error)) requests.finish(request, error);
       throw error;
     } finally {
