@@ -39,7 +39,7 @@ export class Sources {
   async install({ git, pnpm }, project) {
     const source = git ? this.gitUrl : this.tarball;
     if (pnpm) {
-      project.write('pnpm-workspace.yaml', { onlyBuiltDependencies: [`nestjs-redis-lock@${source}`] });
+      project.write('pnpm-workspace.yaml', { allowBuilds: { [`nestjs-redis-lock@${source}`]: true } });
       await project.run('npx', ['--yes', `pnpm@${pnpm}`, 'add', source], { NODE_ENV: 'production' });
     } else {
       // Install the project's own dependencies first, as in an existing app.
