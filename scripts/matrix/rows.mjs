@@ -235,10 +235,11 @@ export const tracingRow = {
     typeorm: '1.1.4',
     'sql.js': '1.17.0',
     // The SDK accepts no later minor version.
-    '@opentelemetry/api': '1.9',
+    '@opentelemetry/api': '1.10',
+    '@opentelemetry/context-async-hooks': '3.2.0',
     '@opentelemetry/instrumentation-ioredis': '0.75.0',
     '@opentelemetry/instrumentation-nestjs-core': '0.74.0',
-    '@opentelemetry/sdk-trace-node': '2.12.2',
+    '@opentelemetry/sdk-trace': '3.2.0',
     '@sentry/nestjs': '11.27.0',
     typescript: nest11.typescript,
     ...common,

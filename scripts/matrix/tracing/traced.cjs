@@ -16,15 +16,16 @@ process.on('warning', warn);
 const load = require;
 
 function startOpenTelemetry() {
-  const { diag, DiagLogLevel } = require('@opentelemetry/api');
+  const { context, diag, DiagLogLevel } = require('@opentelemetry/api');
+  const { AsyncLocalStorageContextManager } = load('@opentelemetry/context-async-hooks');
   const { IORedisInstrumentation } = load('@opentelemetry/instrumentation-ioredis');
   const { NestInstrumentation } = load('@opentelemetry/instrumentation-nestjs-core');
-  const { NodeTracerProvider } = load('@opentelemetry/sdk-trace-node');
+  const { TracerProvider } = load('@opentelemetry/sdk-trace');
   diag.setLogger({ error: warn, warn, info: warn, debug: warn, verbose: warn }, DiagLogLevel.WARN);
   const onEnd = (/** @type {any} */ span) =>
     spans.push({ id: span.spanContext().spanId, parent: span.parentSpanContext?.spanId, name: span.name });
-  const provider = new NodeTracerProvider({ spanProcessors: [{ onStart() {}, onEnd }] });
-  provider.register();
+  const provider = new TracerProvider({ spanProcessors: [{ onStart() {}, onEnd }] });
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
   for (const each of [new NestInstrumentation(), new IORedisInstrumentation()]) each.setTracerProvider(provider);
   const inSpan = (/** @type {string} */ name, /** @type {() => Promise<unknown>} */ work) =>
     provider.getTracer('app').startActiveSpan(name, (/** @type {any} */ span) => work().finally(() => span.end()));
