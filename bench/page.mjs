@@ -35,7 +35,7 @@ const PARTS = {
     const works = Object.values(await measure('transactions.mjs'));
     await writeTable(
       'node bench/transactions.mjs',
-      works.map(({ watched, holding }) => [watched.toFixed(2), holding?.toFixed(2) ?? '–']),
+      works.map(({ watched, holding }) => (holding ? [watched, holding] : [watched]).map((ratio) => ratio.toFixed(2))),
     );
   },
 
