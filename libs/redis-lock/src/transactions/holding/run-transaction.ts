@@ -1,8 +1,11 @@
+// Whoever opens a transaction with a callback runs it in two steps: the whole, and each attempt of its callback.
 import { NativePromise } from '../../shared/native-promise.js';
 import { isThenable } from '../../shared/type-guards.js';
 import { runInTransaction } from './context.js';
 import { Enlistment, guardsOf } from './enlistment.js';
 import type { Transaction } from './transaction.js';
+
+export type Callback = (...args: never[]) => unknown;
 
 /** Runs work that commits a transaction if it returns, and rolls it back if it throws. */
 export function runTransaction<T>(transaction: Transaction, work: () => Promise<T>): Promise<T> {
@@ -20,31 +23,52 @@ export function runTransaction<T>(transaction: Transaction, work: () => Promise<
   return run();
 }
 
-/** Runs a transaction's callback, and verifies its locks before the commit. */
-export function runAttempt(transaction: Transaction, work: () => unknown): unknown {
-  return beginAttempt(transaction)?.then(() => runAttempt(transaction, work)) ?? endAttempt(transaction, work());
+/** The steps around a callback. They aren't on the stack while it runs, where each would take one of an error's ten frames. */
+export interface CallbackSteps {
+  /** @returns a promise if the callback has to wait. This step is then repeated. */
+  onStart(args: readonly unknown[]): Promise<void> | undefined;
+  /** @returns what the callback's caller gets. */
+  onReturn(result: unknown): unknown;
 }
 
-/**
- * Ties a transaction's callback to the locks around it. If a driver calls the callback again, it has rolled the previous
- * attempt back. This then ends that attempt instead: call it again once its promise has resolved.
- */
-export function beginAttempt(transaction: Transaction): Promise<void> | undefined {
-  if (transaction.phase === 'working' || transaction.phase === 'committing') return transaction.restart();
-  transaction.phase = 'working';
-  for (const guard of guardsOf(undefined)) Enlistment.of(guard).require(transaction);
-  return undefined;
+/** Returns the function to pass on in place of a transaction's callback. */
+export function withSteps(steps: CallbackSteps, callback: Callback): (...args: unknown[]) => unknown {
+  return function attempt(this: unknown, ...args): unknown {
+    const wait = steps.onStart(args);
+    return wait ? wait.then(() => attempt.apply(this, args)) : steps.onReturn(callback.apply(this, args as never[]));
+  };
 }
 
-/** Passes on the result of a transaction's callback, unless the transaction must not commit. */
-export function endAttempt(transaction: Transaction, result: unknown): unknown {
-  // A synchronous driver, such as better-sqlite3, throws if it gets a promise.
-  if (!isThenable(result)) {
-    transaction.assertCanCommit();
-    return result;
+/** Makes each run of a callback an attempt of a transaction. */
+export class Attempts implements CallbackSteps {
+  constructor(private readonly transaction: Transaction) {}
+
+  /** If a driver calls the callback again, it has rolled the previous attempt back. */
+  onStart(): Promise<void> | undefined {
+    const { transaction } = this;
+    if (transaction.is('working') || transaction.is('committing')) return transaction.restart();
+    beginWork(transaction);
+    return undefined;
   }
-  return NativePromise.resolve(result).then((value) => {
-    transaction.phase = 'committing';
-    return transaction.mayRefuse && !transaction.isCommitted ? transaction.verify().then(() => value) : value;
-  });
+
+  /** Passes the result on, unless the transaction must not commit. */
+  onReturn(result: unknown): unknown {
+    const { transaction } = this;
+    // A synchronous driver, such as better-sqlite3, throws if it gets a promise.
+    if (!isThenable(result)) {
+      transaction.moveTo('committing');
+      transaction.assertCanCommit();
+      return result;
+    }
+    return NativePromise.resolve(result).then((value) => {
+      transaction.moveTo('committing');
+      return transaction.mayRefuse && !transaction.isCommitted ? transaction.verify().then(() => value) : value;
+    });
+  }
+}
+
+/** Notes that a transaction has begun. From now on, the loss of a lock around it prevents its commit. */
+export function beginWork(transaction: Transaction): void {
+  transaction.moveTo('working');
+  for (const guard of guardsOf(undefined)) Enlistment.of(guard).require(transaction);
 }

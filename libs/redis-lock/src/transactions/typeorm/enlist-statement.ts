@@ -2,9 +2,9 @@ import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { applies } from '../../engine/model/purposes.js';
 import { callerTransactions } from '../holding/context.js';
 import { Enlistment, guardsOf } from '../holding/enlistment.js';
-import { assertSeesPreviousCall } from '../holding/nested-calls.js';
 import { effectOf, hasPlainRead, writtenTable } from '../sql-parsing.js';
-import type { RunnerTransaction } from './runner-mark.js';
+import { assertSeesPreviousCall } from './earlier-holders.js';
+import type { RunnerTransaction } from './runner-transaction.js';
 import type { SqlDatabase } from './sql-database.js';
 import type { QueryRunnerLike } from './typeorm-types.js';
 
@@ -15,22 +15,21 @@ import type { QueryRunnerLike } from './typeorm-types.js';
 export function enlistStatement(
   { database, isExplicit }: { readonly database: SqlDatabase; readonly isExplicit: boolean },
   runner: QueryRunnerLike,
-  current: RunnerTransaction | undefined,
+  transaction: RunnerTransaction | undefined,
   sql: string,
   isSelect: boolean,
 ): readonly LockScope[] {
-  const transaction = current?.transaction;
   const guards = guardsOf(transaction, isExplicit);
   if (guards.length === 0) return guards;
   if (!isSelect) transaction?.written.add(writtenTable(sql));
-  if (current) {
+  if (transaction) {
     // A stranger's statement only happens to run in this transaction, and its next call couldn't re-enter the lock.
-    const isInside = callerTransactions().open.includes(current.transaction);
-    if (!isInside && !isExplicit && (current.isShared ??= database.isShared(runner))) return [];
+    const isInside = callerTransactions().open.includes(transaction);
+    if (!isInside && !isExplicit && (transaction.isShared ??= database.isShared(runner))) return [];
   }
   const effect = effectOf(sql, isSelect);
   const watched = guards.filter(({ settings }) => settings.watchTransactions);
-  if (current) current.guardedBy ??= watched[0]?.hold.key.text;
+  if (transaction) transaction.guardedBy ??= watched[0]?.hold.key.text;
   const rowGuards = watched.filter(({ settings }) => applies('guardsReads', settings));
   if (isSelect && hasPlainRead(sql))
     for (const guard of rowGuards) assertSeesPreviousCall(guard, database, transaction, sql);

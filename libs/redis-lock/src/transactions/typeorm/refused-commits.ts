@@ -1,5 +1,4 @@
-import type { Transaction } from '../holding/transaction.js';
-import type { RunnerTransaction } from './runner-mark.js';
+import type { RunnerTransaction } from './runner-transaction.js';
 import type { QueryRunnerLike } from './typeorm-types.js';
 
 /** Makes sure that a transaction whose commit was refused, or whose runner is released first, ends without a commit. */
@@ -29,7 +28,7 @@ export class RefusedCommits {
     this.wrapped.add(runner);
     const release = runner.release.bind(runner);
     const releaseIn = async (current: RunnerTransaction): Promise<void> => {
-      if (current.isRefused) await (current.rollback ??= rollBack(runner, current.transaction));
+      if (current.isRefused) await (current.rollback ??= rollBack(runner, current));
       await release();
       if (runner.isReleased) await this.endUncommitted(runner);
     };
@@ -49,7 +48,7 @@ export class RefusedCommits {
 }
 
 /** Never rejects: the application has had the refusal, and a connection that has broken commits nothing. */
-async function rollBack(runner: QueryRunnerLike, transaction: Transaction): Promise<void> {
+async function rollBack(runner: QueryRunnerLike, transaction: RunnerTransaction): Promise<void> {
   if (!transaction.isSettled) await runner.rollbackTransaction().catch(() => undefined);
   // TypeORM undoes only the innermost savepoint, and nothing of a transaction that was started in SQL.
   if (!transaction.isSettled) await runner.query('ROLLBACK').catch(() => undefined);

@@ -1,15 +1,11 @@
 // What follows a read from an old snapshot. If its call is awaited, the read throws, before the work can act on it. If
 // not, nobody would catch that error or repeat the work, so the read passes, and the writes after it throw instead.
-import { types } from 'node:util';
-import { isAwaitedBy } from '../../engine/holding/awaiter.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { currentEvent, eventStep, guardingScopes } from '../../engine/holding/scope-context.js';
 import { LockTransactionError } from '../../shared/lock.errors.js';
-import { callerTransactions } from './context.js';
-import { Enlistment, rowGuardsOf } from './enlistment.js';
-import type { Sender } from './isolation.js';
-import type { Transaction } from './transaction.js';
-import { HOW_TO_LOCK_FIRST } from './warnings.js';
+import { Enlistment, rowGuardsOf } from '../holding/enlistment.js';
+import { HOW_TO_LOCK_FIRST } from '../holding/warnings.js';
+import type { RunnerTransaction, Sender } from './runner-transaction.js';
 
 /** The key of a transaction's own work among its senders. Listeners have the step of their event. */
 const OWN_WORK = 0;
@@ -17,26 +13,8 @@ const OWN_WORK = 0;
 /** The calls under which a stale read was tried, by sender. They may have taken its error for "not found". */
 const staleCalls = new WeakMap<LockScope, Map<number, Error>>();
 
-/**
- * Passes on what the listeners of `emitAsync` return. Nest swallows their errors. If one was a refusal, the emitter must
- * not go on to a charge, since its transaction can't commit.
- */
-export function withListenersRefusal(emit: () => unknown): unknown {
-  const sound = callerTransactions().open.filter(({ hasConnection, refusal }) => hasConnection && !refusal);
-  const results = emit();
-  return sound.length > 0 && types.isPromise(results) ? unlessRefused(results, sound) : results;
-}
-
-async function unlessRefused(results: Promise<unknown>, transactions: readonly Transaction[]): Promise<unknown> {
-  const value = await results;
-  // Only the transaction's own work is sure to handle the error. Anywhere else, it could end the process.
-  for (const { refusal, isSettled, awaiter } of transactions)
-    if (refusal && !isSettled && isAwaitedBy(awaiter)) throw refusal;
-  return value;
-}
-
 /** Whether a lock guards what the caller reads in a transaction. A listener's handle doesn't guard its emitter. */
-export function guardsCaller(guard: LockScope, transaction: Transaction): boolean {
+export function guardsCaller(guard: LockScope, transaction: RunnerTransaction): boolean {
   return isListenerIn(transaction) || (Enlistment.find(guard)?.eventStep ?? 0) < transaction.beganAt;
 }
 
@@ -45,14 +23,14 @@ export function guardsCaller(guard: LockScope, transaction: Transaction): boolea
  * @param beganIn the method around the start of the transaction, if known.
  * @throws LockTransactionError if the call is awaited.
  */
-export function onStaleRead(guard: LockScope, transaction: Transaction, beganIn: string | undefined): void {
+export function onStaleRead(guard: LockScope, transaction: RunnerTransaction, beganIn: string | undefined): void {
   const isListener = isListenerIn(transaction);
   const throws = !isListener && !seemsUnawaited(guard, transaction);
   const refusal = staleReadError(guard, throws, isListener, beganIn);
   // A listener without a lock of its own inherits its emitter's, whose own writes must still pass.
   const reader = isListener && guard.enteredAt < eventStep() ? eventStep() : OWN_WORK;
   staleCalls.getOrInsertComputed(guard, () => new Map()).set(reader, refusal);
-  if (throws) throw (transaction.refusal = refusal);
+  if (throws) throw transaction.refuse(refusal);
   senderIn(transaction).refusal = refusal;
   // The emitter may write what the listener hands back.
   if (currentEvent()?.hasCallback) senderIn(transaction, OWN_WORK).refusal = refusal;
@@ -62,7 +40,7 @@ export function onStaleRead(guard: LockScope, transaction: Transaction, beganIn:
  * Called right before a write is sent, inside or outside a transaction.
  * @throws LockTransactionError if it may rest on a stale read, or belongs to a transaction that can't commit.
  */
-export function onWrite(transaction: Transaction | undefined): void {
+export function onWrite(transaction: RunnerTransaction | undefined): void {
   if (isUnguarded(transaction)) {
     if (transaction) senderIn(transaction, OWN_WORK).hasWritten = true;
     return;
@@ -78,20 +56,20 @@ export function onWrite(transaction: Transaction | undefined): void {
     return;
   }
   // The work may have awaited the read unseen, and passed its result on.
-  transaction.refusal ??= transaction.senders.get(OWN_WORK)?.refusal;
-  if (transaction.refusal) throw transaction.refusal;
+  const ofWork = transaction.refusal ?? transaction.senders.get(OWN_WORK)?.refusal;
+  if (ofWork) throw transaction.refuse(ofWork);
   const sender = senderIn(transaction);
   // A listener may have passed its result on in an event.
   const chain = [sender, ...steps.flatMap((step) => transaction.senders.get(step) ?? [])];
   const refusal = ofCall ?? chain.find((each) => each.refusal)?.refusal;
   // Half of their writes must not commit.
-  if (refusal && chain.some(({ hasWritten }) => hasWritten)) transaction.refusal = refusal;
+  if (refusal && chain.some(({ hasWritten }) => hasWritten)) transaction.refuse(refusal);
   if (refusal) throw refusal;
   sender.hasWritten = true;
 }
 
 /** Whether nothing can refuse a write. That holds for most, which are outside any lock and event. */
-function isUnguarded(transaction: Transaction | undefined): boolean {
+function isUnguarded(transaction: RunnerTransaction | undefined): boolean {
   if (currentEvent() || guardingScopes().length > 0) return false;
   return !transaction?.refusal && !transaction?.senders.get(OWN_WORK)?.refusal;
 }
@@ -103,16 +81,16 @@ function refusalOf(call: LockScope, readers: readonly number[]): Error | undefin
   return stale ?? used?.find(({ refusal, beganAt }) => refusal && beganAt < call.enteredAt)?.refusal;
 }
 
-function isListenerIn({ beganAt }: Transaction): boolean {
+function isListenerIn({ beganAt }: RunnerTransaction): boolean {
   return eventStep() > beganAt;
 }
 
-function senderIn(transaction: Transaction, key = isListenerIn(transaction) ? eventStep() : OWN_WORK): Sender {
+function senderIn(transaction: RunnerTransaction, key = isListenerIn(transaction) ? eventStep() : OWN_WORK): Sender {
   return transaction.senders.getOrInsert(key, {});
 }
 
 /** Without a callback, nothing shows which calls a transaction awaits, so all of them count as awaited. */
-function seemsUnawaited(guard: LockScope, transaction: Transaction): boolean {
+function seemsUnawaited(guard: LockScope, transaction: RunnerTransaction): boolean {
   const tie = Enlistment.find(guard)?.footprint.ties.get(transaction);
   return transaction.hasCallback && tie !== undefined && tie.kind !== 'statement' && !tie.isAwaited;
 }
