@@ -10,12 +10,15 @@ const SOURCE = `
   async function stacked(resource) { await null; new AsyncDisposableStack().use(resource); }
 `;
 
+const COMPILED = transformSync(SOURCE, {
+  swcrc: false,
+  jsc: { target: 'es2022', parser: { syntax: 'typescript' } },
+}).code;
+
 describe.each([
   ['native', SOURCE],
-  [
-    'compiled',
-    transformSync(SOURCE, { swcrc: false, jsc: { target: 'es2022', parser: { syntax: 'typescript' } } }).code,
-  ],
+  ['compiled', COMPILED],
+  ['bundled', COMPILED.replaceAll('_ts_add_disposable_resource', '$&$$1')],
 ])('A %s "await using"', (_, code) => {
   test.each([
     ['resumed', true],
