@@ -210,6 +210,13 @@ export const tsRestRow = {
   },
 };
 
+export const drizzleRow = {
+  name: 'drizzle-1',
+  what: 'Locks inside the transactions of Drizzle 1.0 on MariaDB, imported and required',
+  reduced: IS_FULL_RUN,
+  packages: { 'drizzle-orm': '1.0.0-rc.6', mysql2: '3.27.0', ...ioredis6 },
+};
+
 export const instrumentedRow = {
   name: 'instrumented',
   what: 'The specs of Nest applications and transactions, with the proxies of @nestjs/observe',

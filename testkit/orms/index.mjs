@@ -7,41 +7,71 @@ export { hasOrms } from './installed.mjs';
 
 /**
  * @typedef {(tx: any) => unknown} Work
+ * @typedef {{ tx: unknown, commit: () => Promise<unknown>, rollBack: () => Promise<unknown> }} ByHand
+ * @typedef {(url: string, namesLevel?: boolean) => Promise<Orm>} Connect On MySQL, its transactions ask for
+ *   `READ COMMITTED`, unless `namesLevel` is false.
  * @typedef {object} Orm
  * @property {any} client what an application would provide
  * @property {any} root takes the place of `tx` outside a transaction
  * @property {(work: Work) => Promise<unknown>} transaction
  * @property {(tx: any, work: Work) => Promise<unknown>} [savepoint]
+ * @property {() => Promise<ByHand>} [begin] begins a transaction without a callback
  * @property {(tx: any) => PromiseLike<number>} countInvoices
  * @property {(tx: any, number: number) => PromiseLike<unknown>} addInvoice
  * @property {(tx: any, name: string) => PromiseLike<unknown>} pay
  * @property {() => Promise<unknown>} close
+ * @property {(options: object) => any} [clientWith] another client, with these default options for its transactions
  */
 
 /** @param {string} name @param {string} [folder] @returns {any} */
 const required = (name, folder = '.') => createRequire(join(ORMS_FOLDER, folder, 'package.json'))(name);
 
 /** @param {string} name @param {string} [folder] @returns {Promise<any>} */
-const imported = async (name, folder = '.') => (await import(join(ORMS_FOLDER, folder, 'load.mjs'))).load(name);
+export const imported = async (name, folder = '.') => (await import(join(ORMS_FOLDER, folder, 'load.mjs'))).load(name);
 
-/** @param {string} folder @returns {(url: string) => Promise<Orm>} */
-const prisma = (folder) => async (connectionString) => {
-  class PrismaService extends required('./client/index.js', folder).PrismaClient {}
-  const adapter = new (required('@prisma/adapter-pg', folder).PrismaPg)({ connectionString });
-  const client = Reflect.construct(PrismaService, [
-    { adapter, transactionOptions: { timeout: 60_000, maxWait: 60_000 } },
-  ]);
-  return {
-    client,
-    root: client,
-    transaction: (work) => client.$transaction(work),
-    ...(folder !== 'prisma6' && { savepoint: (tx, work) => tx.$transaction(work) }),
-    countInvoices: (tx) => tx.invoice.count(),
-    addInvoice: (tx, number) => tx.invoice.create({ data: { number } }),
-    pay: (tx, name) => tx.payment.create({ data: { name } }),
-    close: () => client.$disconnect(),
+/** @param {string} url */
+const isMysql = (url) => !url.startsWith('postgres');
+
+/** The options of a transaction. @param {string} url @param {boolean} namesLevel */
+const optionsFor = (url, namesLevel, isolationLevel = 'read committed') =>
+  isMysql(url) && namesLevel ? { isolationLevel } : {};
+
+/** @param {any} tx @returns {ByHand} */
+const byHand = (tx) => ({ tx, commit: async () => tx.commit(), rollBack: async () => tx.rollback() });
+
+/** @param {string} folder @returns {Connect} */
+const prisma =
+  (folder) =>
+  async (url, namesLevel = true) => {
+    class PrismaService extends required(`./${isMysql(url) ? 'mysql-' : ''}client/index.js`, folder).PrismaClient {}
+    const { hostname: host, port, username: user, password, pathname } = new URL(url);
+    const adapter = isMysql(url)
+      ? new (required('@prisma/adapter-mariadb', folder).PrismaMariaDb)({
+          host,
+          port: Number(port),
+          user,
+          password,
+          database: pathname.slice(1),
+          allowPublicKeyRetrieval: true,
+        })
+      : new (required('@prisma/adapter-pg', folder).PrismaPg)({ connectionString: url });
+    const clientWith = (options = {}) =>
+      Reflect.construct(PrismaService, [
+        { adapter, transactionOptions: { timeout: 60_000, maxWait: 60_000, ...options } },
+      ]);
+    const client = clientWith();
+    return {
+      client,
+      root: client,
+      transaction: (work) => client.$transaction(work, optionsFor(url, namesLevel, 'ReadCommitted')),
+      ...(folder !== 'prisma6' && { savepoint: (tx, work) => tx.$transaction(work) }),
+      countInvoices: (tx) => tx.invoice.count(),
+      addInvoice: (tx, number) => tx.invoice.create({ data: { number } }),
+      pay: (tx, name) => tx.payment.create({ data: { name } }),
+      close: () => client.$disconnect(),
+      clientWith,
+    };
   };
-};
 
 /** @param {string} url @returns {Promise<Orm>} */
 async function prisma8(url) {
@@ -65,9 +95,11 @@ async function prisma8(url) {
   };
 }
 
-/** It's among the checkout's own packages, and also runs on MariaDB. @param {string} url @returns {Promise<Orm>} */
-async function drizzle(url) {
-  const [driver, dialect] = url.startsWith('postgres') ? ['node-postgres', 'pg'] : ['mysql2', 'mysql'];
+/** It's among the checkout's own packages. @type {Connect} */
+async function drizzle(url, namesLevel = true) {
+  const [driver, dialect] = isMysql(url) ? ['mysql2', 'mysql'] : ['node-postgres', 'pg'];
+  // Drizzle sends invalid SQL for empty options.
+  const options = isMysql(url) && namesLevel ? optionsFor(url, true) : undefined;
   const core = await import(`drizzle-orm/${dialect}-core`);
   const client = (await import(`drizzle-orm/${driver}`)).drizzle(url);
   const invoice = core[`${dialect}Table`]('invoice', { number: core.bigint({ mode: 'number' }) });
@@ -75,7 +107,7 @@ async function drizzle(url) {
   return {
     client,
     root: client,
-    transaction: (work) => client.transaction(work),
+    transaction: (work) => client.transaction(work, options),
     savepoint: (tx, work) => tx.transaction(work),
     countInvoices: async (tx) => (await tx.select().from(invoice)).length,
     addInvoice: (tx, number) => tx.insert(invoice).values({ number }),
@@ -84,15 +116,23 @@ async function drizzle(url) {
   };
 }
 
-/** @param {string} connectionString @returns {Promise<Orm>} */
-async function kysely(connectionString) {
-  const { Kysely, PostgresDialect } = await imported('kysely');
-  const pool = new (required('pg').Pool)({ connectionString });
-  const client = new Kysely({ dialect: new PostgresDialect({ pool }) });
+/** @type {Connect} */
+async function kysely(url, namesLevel = true) {
+  const { Kysely, MysqlDialect, PostgresDialect } = await imported('kysely');
+  const dialect = isMysql(url)
+    ? new MysqlDialect({ pool: required('mysql2').createPool(url) })
+    : new PostgresDialect({ pool: new (required('pg').Pool)({ connectionString: url }) });
+  const client = new Kysely({ dialect });
+  const withLevel = (/** @type {any} */ builder) =>
+    namesLevel ? builder.setIsolationLevel('read committed').setAccessMode('read write') : builder;
   return {
     client,
     root: client,
-    transaction: (work) => client.transaction().setIsolationLevel('read committed').execute(work),
+    transaction: (work) => withLevel(client.transaction()).execute(work),
+    async begin() {
+      const tx = await withLevel(client.startTransaction()).execute();
+      return { tx, commit: () => tx.commit().execute(), rollBack: () => tx.rollback().execute() };
+    },
     countInvoices: async (tx) => (await tx.selectFrom('invoice').selectAll().execute()).length,
     addInvoice: (tx, number) => tx.insertInto('invoice').values({ number }).execute(),
     pay: (tx, name) => tx.insertInto('payment').values({ name }).execute(),
@@ -100,13 +140,14 @@ async function kysely(connectionString) {
   };
 }
 
-/** @param {string} connection @returns {Promise<Orm>} */
-async function knex(connection) {
-  const client = required('knex')({ client: 'pg', connection, pool: { min: 0 } });
+/** @type {Connect} */
+async function knex(url, namesLevel = true) {
+  const client = required('knex')({ client: isMysql(url) ? 'mysql2' : 'pg', connection: url, pool: { min: 0 } });
   return {
     client,
     root: client,
-    transaction: (work) => client.transaction(work),
+    transaction: (work) => client.transaction(work, optionsFor(url, namesLevel)),
+    begin: async () => byHand(await client.transaction(optionsFor(url, namesLevel))),
     savepoint: (tx, work) => tx.transaction(work),
     countInvoices: async (tx) => (await tx('invoice')).length,
     addInvoice: (tx, number) => tx('invoice').insert({ number }),
@@ -115,8 +156,9 @@ async function knex(connection) {
   };
 }
 
-/** @param {string} url @returns {Promise<Orm>} */
-async function sequelize(url) {
+/** @type {Connect} */
+async function sequelize(url, namesLevel = true) {
+  const options = () => optionsFor(url, namesLevel, 'READ COMMITTED');
   const { Sequelize, INTEGER, STRING } = required('sequelize');
   const define = { timestamps: false, freezeTableName: true };
   const client = new Sequelize(url, { logging: false, define, pool: { max: 10 } });
@@ -127,7 +169,8 @@ async function sequelize(url) {
   return {
     client,
     root: undefined,
-    transaction: (work) => client.transaction(work),
+    transaction: (work) => client.transaction(options(), work),
+    begin: async () => byHand(await client.transaction(options())),
     savepoint: (transaction, work) => client.transaction({ transaction }, work),
     countInvoices: (transaction) => Invoice.count({ transaction }),
     addInvoice: (transaction, number) => Invoice.create({ number }, { transaction }),
@@ -136,9 +179,9 @@ async function sequelize(url) {
   };
 }
 
-/** Its writes wait for the flush before the commit. @param {string} clientUrl @returns {Promise<Orm>} */
-async function mikroOrm(clientUrl) {
-  const { EntitySchema, MikroORM } = await imported('@mikro-orm/postgresql');
+/** Its writes wait for the flush before the commit. @type {Connect} */
+async function mikroOrm(clientUrl, namesLevel = true) {
+  const { EntitySchema, MikroORM } = await imported(`@mikro-orm/${isMysql(clientUrl) ? 'mariadb' : 'postgresql'}`);
   const id = { type: 'number', primary: true };
   const Invoice = new EntitySchema({ name: 'Invoice', properties: { id, number: { type: 'number' } } });
   const Payment = new EntitySchema({ name: 'Payment', properties: { id, name: { type: 'string' } } });
@@ -148,7 +191,12 @@ async function mikroOrm(clientUrl) {
     get root() {
       return client.em.fork();
     },
-    transaction: (work) => client.em.transactional(work),
+    transaction: (work) => client.em.transactional(work, optionsFor(clientUrl, namesLevel)),
+    async begin() {
+      const em = client.em.fork();
+      await em.begin(optionsFor(clientUrl, namesLevel));
+      return byHand(em);
+    },
     savepoint: (em, work) => em.transactional(work),
     countInvoices: (em) => em.count(Invoice),
     addInvoice: (em, number) => em.persist(em.create(Invoice, { number })).flush(),
@@ -168,6 +216,11 @@ async function mongoose(url) {
     client,
     root: undefined,
     transaction: (work) => client.transaction(work),
+    async begin() {
+      const tx = await client.startSession();
+      tx.startTransaction();
+      return { tx, commit: () => tx.commitTransaction(), rollBack: () => tx.abortTransaction() };
+    },
     countInvoices: (session) => Invoice.countDocuments({}, { session }),
     addInvoice: (session, number) => Invoice.create([{ number }], { session }),
     pay: (session, name) => Payment.create([{ name }], { session }),
@@ -175,7 +228,7 @@ async function mongoose(url) {
   };
 }
 
-/** Each connects to a URL: of MongoDB for Mongoose, and of PostgreSQL for the others. */
+/** Each connects to a URL: of MongoDB for Mongoose, of PostgreSQL for Prisma 8, and of PostgreSQL or MySQL for the others. */
 export const ORMS = {
   'Prisma 6': prisma('prisma6'),
   'Prisma 7': prisma('prisma7'),

@@ -3,6 +3,7 @@ import { NestFixture } from '../../nest/support/nest-fixture.js';
 import { describeWithMariadb, describeWithRedis } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { DatabaseFixture } from '../support/database.js';
+import { describeOldSnapshots } from './old-snapshot-rules.js';
 import { OrmFixture } from './orm-fixture.js';
 import { describeOrmRules, describeSavepoints } from './orm-rules.js';
 
@@ -13,6 +14,17 @@ describeWithRedis('Drizzle', () => {
 
     describeOrmRules(orms);
     describeSavepoints(orms);
+    describeOldSnapshots(orms);
+
+    test('a call that times out inside a transaction points the log at the pool', async () => {
+      const { orm, service } = await orms.node({ wait: '2s' });
+      await fixture.lockElsewhere('invoice');
+      const waiting = orm.transaction(async () => service.locked(() => 1));
+      await expect(waiting).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
+      expect(fixture.logs.of('warn')).toEqual([
+        expect.stringMatching(/^\[POOL_EXHAUSTED].*pool may be full.*before the/),
+      ]);
+    });
 
     test('a module with watchTransactions: false keeps no lock, and names no ORM', async () => {
       await orms.node();

@@ -1,9 +1,10 @@
 import { expect, jest, test } from '@jest/globals';
 import type { Provider } from '@nestjs/common';
-import { LockLostError, LockService } from 'nestjs-redis-lock';
+import { LockArgumentError, LockLostError, LockService, watchTransactions } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
 import { describeWithRedis } from '../../support/redis.js';
+import { Service } from './orm-fixture.js';
 
 type Client = { transaction<T>(work: (tx: object) => T): T };
 
@@ -56,6 +57,33 @@ describeWithRedis("An ORM's client", () => {
       false,
     ]);
     expect(methods()).toEqual(before);
+  });
+
+  test.each<[string, (client: Client) => object]>([
+    ['itself', (client) => client],
+    ['its class', (client) => client.constructor],
+    ['an object that has it in a field', (client) => ({ client })],
+  ])('is watched once watchTransactions gets %s', async (_, pick) => {
+    const client = newClient();
+    const given = pick(client);
+    expect([watchTransactions(given) === given, await keepsLock(client, 0)]).toEqual([true, true]);
+  });
+
+  test.each([{}, undefined, 'prisma', () => 1])('%p is none, which watchTransactions says', (value) => {
+    expect(() => watchTransactions(value as object)).toThrow(LockArgumentError);
+  });
+
+  test("has its tx found in an argument's field, but no getter runs, and a dictionary isn't searched", async () => {
+    const client = newClient();
+    const app = await fixture.module({ providers: [Service, { provide: 'DATABASE', useValue: client }] });
+    const getter = jest.fn();
+    const isFound = async (fieldCount: number) =>
+      client.transaction(async (tx) => {
+        const fields = Object.fromEntries(Array.from({ length: fieldCount - 2 }, (_, index) => [`sku${index}`, index]));
+        await app.get(Service).reading(() => 1, Object.defineProperty({ ...fields, tx }, 'lazy', { get: getter }));
+        return fixture.isLocked('invoice');
+      });
+    expect([await isFound(256), await isFound(257), getter.mock.calls]).toEqual([true, false, []]);
   });
 
   test("stays a test's mock", async () => {

@@ -6,6 +6,7 @@ import { findMongodb } from '../../../testkit/servers/index.mjs';
 import { startMongodb, type MongodbServer } from '../../../testkit/servers/mongodb-server.mjs';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
 import { describeIf, describeWithRedis } from '../../support/redis.js';
+import { describeByHand } from './by-hand-rules.js';
 import { decline, OrmFixture } from './orm-fixture.js';
 import { describeOrmRules } from './orm-rules.js';
 
@@ -33,6 +34,15 @@ describeWithRedis('Mongoose', () => {
     const orms = new OrmFixture(fixture, 'Mongoose', tables);
 
     describeOrmRules(orms);
+    describeByHand(orms);
+
+    test('the end of a session frees the locks of its open transaction', async () => {
+      const { orm, service } = await orms.node();
+      const { tx: session } = await orm.begin!();
+      await service.locked(async () => orm.pay(session, 'undone'), session);
+      await (session as { endSession(): Promise<void> }).endSession();
+      expect([await tables.payments(), await fixture.lockedKeys()]).toEqual([[], []]);
+    });
 
     test('an attempt after a conflict starts without the locks and results of the last', async () => {
       const { orm, service, addInvoice } = await orms.node();
@@ -45,6 +55,7 @@ describeWithRedis('Mongoose', () => {
         if (attempt === 1) throw new (mongodb().MongoServerError)({ message: 'conflict', errorLabels }) as Error;
       });
       expect([locked, await tables.payments(), await tables.numbers()]).toEqual([[[], []], ['attempt 2'], [1]]);
+      expect(orms.warned()).toEqual([]);
     });
 
     test('a callback that ends its transaction by hand decides whether the work counts', async () => {

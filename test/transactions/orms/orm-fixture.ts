@@ -1,6 +1,8 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { ModuleMetadata } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { Idempotent, Locked, LockService, type RedisLockModuleOptions } from 'nestjs-redis-lock';
+import { defer, type Observable } from 'rxjs';
 import { ORMS } from '../../../testkit/orms/index.mjs';
 import type { NestFixture } from '../../nest/support/nest-fixture.js';
 import { Declined } from '../support/openers.js';
@@ -17,7 +19,7 @@ export interface Tables {
 }
 
 /** Each method can be handed something after its work. */
-class Service {
+export class Service {
   @Locked('invoice')
   async locked(...[work]: Args): Promise<unknown> {
     return work();
@@ -26,6 +28,11 @@ class Service {
   @Locked('invoice', { mode: 'read' })
   async reading(...[work]: Args): Promise<unknown> {
     return work();
+  }
+
+  @Locked('invoice', { returns: 'observable' })
+  observed(...[work]: Args): Observable<unknown> {
+    return defer(async () => work());
   }
 
   @Idempotent('payment')
@@ -43,6 +50,22 @@ export function decline(): never {
   throw new Declined();
 }
 
+/** Runs work in a transaction without a callback, as the ORMs' manuals do. */
+export async function byHand<T>(orm: Orm, work: (tx: unknown) => Promise<T>): Promise<T> {
+  const { tx, commit, rollBack } = await orm.begin!();
+  try {
+    const result = await work(tx);
+    await commit();
+    return result;
+  } catch (error) {
+    await rollBack();
+    throw error;
+  }
+}
+
+/** Runs a function outside the caller's async context, as a queue or another request would. */
+export const elsewhere = AsyncLocalStorage.snapshot();
+
 /** Starts applications that provide a client of one ORM, and set up nothing else. */
 export class OrmFixture {
   constructor(
@@ -51,8 +74,10 @@ export class OrmFixture {
     readonly tables: Tables,
   ) {}
 
-  async open(): Promise<Orm> {
-    const orm = await ORMS[this.name](this.tables.url);
+  /** @param namesLevel whether its transactions on MySQL ask for `READ COMMITTED`. */
+  async open(namesLevel = true): Promise<Orm> {
+    const connect: (url: string, namesLevel: boolean) => Promise<Orm> = ORMS[this.name];
+    const orm = await connect(this.tables.url, namesLevel);
     this.nest.closeLater(async () => orm.close());
     return orm;
   }
@@ -69,7 +94,7 @@ export class OrmFixture {
     const service = app.get(Service);
     const addInvoice = async (tx: unknown) =>
       service.locked(async () => orm.addInvoice(tx, (await orm.countInvoices(tx)) + 1));
-    return { orm, service, addInvoice, locks: app.get(LockService), events: app.get(EventEmitter2) };
+    return { app, orm, service, addInvoice, locks: app.get(LockService), events: app.get(EventEmitter2) };
   }
 
   /** The codes of the warnings in the log. */

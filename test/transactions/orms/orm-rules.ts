@@ -6,7 +6,7 @@ import { from, lastValueFrom } from 'rxjs';
 import { deferred } from '../../support/wait-for.js';
 import { upTo } from '../support/database.js';
 import { Declined } from '../support/openers.js';
-import { decline, type Node, type OrmFixture } from './orm-fixture.js';
+import { decline, elsewhere, type Node, type OrmFixture } from './orm-fixture.js';
 
 /** What holds with every ORM whose statements the library doesn't see. */
 export function describeOrmRules(orms: OrmFixture): void {
@@ -63,6 +63,13 @@ export function describeOrmRules(orms: OrmFixture): void {
       await service.locked(async () => orm.transaction(addInvoice));
       await locks.run('invoice', () => orm.transaction(addInvoice));
       expect(await tables.numbers()).toEqual([1, 2]);
+    });
+
+    test('lasts until the commit if it is handed tx outside the context of the callback', async () => {
+      const { orm, service } = await orms.node({ wait: '2s' });
+      const call = async (tx: unknown) => elsewhere(async () => service.locked(() => 1, tx));
+      const kept = await orm.transaction(async (tx) => [await call(tx), await call(tx), await nest.lockedKeys()]);
+      expect([kept, await nest.lockedKeys()]).toEqual([[1, 1, ['invoice']], []]);
     });
 
     test('lets a call that nobody awaits in only after the commit', async () => {

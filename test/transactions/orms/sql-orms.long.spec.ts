@@ -1,12 +1,14 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockLostError } from 'nestjs-redis-lock';
+import { Locked, LockLostError } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
-import { hasOrms } from '../../../testkit/orms/index.mjs';
+import { hasOrms, imported } from '../../../testkit/orms/index.mjs';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
 import { describeIf, describeWithPostgres, describeWithRedis } from '../../support/redis.js';
+import { deferred } from '../../support/wait-for.js';
 import { DatabaseFixture } from '../support/database.js';
 import { Declined } from '../support/openers.js';
-import { decline, OrmFixture, type OrmName } from './orm-fixture.js';
+import { describeByHand } from './by-hand-rules.js';
+import { byHand as inByHand, decline, OrmFixture, type OrmName } from './orm-fixture.js';
 import { describeOrmRules, describeSavepoints } from './orm-rules.js';
 
 const WITH_SAVEPOINTS: OrmName[] = ['Prisma 7', 'Prisma 8', 'Drizzle', 'Knex', 'Sequelize', 'MikroORM'];
@@ -20,6 +22,45 @@ describeWithRedis('Other ORMs', () => {
 
     for (const name of ['Prisma 6', 'Kysely', ...WITH_SAVEPOINTS] as const) describeOrm(name, describeOrmRules);
     for (const name of WITH_SAVEPOINTS) describeOrm(name, describeSavepoints);
+    for (const name of ['Kysely', 'Knex', 'Sequelize', 'MikroORM'] as const) describeOrm(name, describeByHand);
+
+    // oxlint-disable-next-line typescript/no-explicit-any
+    describe.each<[OrmName, (client: any, tx: any) => Promise<{ inner: unknown; undo: () => unknown }>]>([
+      [
+        'Knex',
+        async (_, tx) =>
+          tx.transaction().then((inner: { rollback(): unknown }) => ({ inner, undo: () => inner.rollback() })),
+      ],
+      [
+        'Sequelize',
+        async (client, transaction) =>
+          client
+            .transaction({ transaction })
+            .then((inner: { rollback(): unknown }) => ({ inner, undo: () => inner.rollback() })),
+      ],
+      [
+        'Kysely',
+        async (_, tx) => ({
+          inner: (await tx.savepoint('a').execute()).withoutPlugins(),
+          undo: () => tx.rollbackToSavepoint('a').execute(),
+        }),
+      ],
+    ])('a savepoint without a callback', (name, savepoint) => {
+      describeOrm(name, (orms) => {
+        test('leaves its locks to the transaction, and its rollback drops only its own results', async () => {
+          const { orm, service, locks } = await orms.node();
+          const pay = async (tx: unknown, attempt: string) => service.once(async () => orm.pay(tx, attempt), tx);
+          await inByHand(orm, async (tx) => {
+            const { inner, undo } = await savepoint(orm.client, tx);
+            await service.locked(async () => pay(inner, 'undone'), inner);
+            await undo();
+            expect(await locks.isLocked('invoice')).toBe(true);
+          });
+          for (const attempt of ['retry', 'repeat']) await inByHand(orm, async (tx) => pay(tx, attempt));
+          expect([await database.payments(), await fixture.isLocked('invoice')]).toEqual([['retry'], false]);
+        });
+      });
+    });
 
     describeOrm('Prisma 7', (orms) => {
       test('an extended client keeps locks, and an array of queries runs as it is', async () => {
@@ -98,15 +139,6 @@ describeWithRedis('Other ORMs', () => {
         });
         expect([await database.payments(), orms.warned()]).toEqual([['first', 'second'], []]);
       });
-
-      test('a transaction without a callback keeps no lock', async () => {
-        const { orm, addInvoice } = await orms.node();
-        const tx = await orm.client.transaction();
-        await addInvoice(tx);
-        const locked = await fixture.lockedKeys();
-        await tx.commit();
-        expect([locked, await database.numbers()]).toEqual([[], [1]]);
-      });
     });
 
     describe.each<[OrmName, (tx: never, hook: () => unknown) => unknown]>([
@@ -130,6 +162,17 @@ describeWithRedis('Other ORMs', () => {
             pay('first', async () => [(isLocked = await fixture.isLocked('invoice')), decline()]),
           ).rejects.toThrow(Declined);
           await pay('retry', () => undefined);
+          expect([isLocked, await database.payments()]).toEqual([false, ['first']]);
+        });
+
+        test('does so without a callback too', async () => {
+          const { orm, service } = await orms.node();
+          const { tx, commit } = await orm.begin!();
+          let isLocked: boolean | undefined;
+          afterCommit(tx as never, async () => isLocked ?? [(isLocked = await fixture.isLocked('invoice')), decline()]);
+          await service.locked(async () => service.once(async () => orm.pay(tx, 'first'), tx), tx);
+          await expect(commit()).rejects.toThrow(Declined);
+          await inByHand(orm, async (next) => service.once(async () => orm.pay(next, 'retry'), next));
           expect([isLocked, await database.payments()]).toEqual([false, ['first']]);
         });
 
@@ -172,6 +215,56 @@ describeWithRedis('Other ORMs', () => {
         await expect(orm.transaction(async () => [await pay('undone'), decline()])).rejects.toThrow(Declined);
         await orm.transaction(async () => pay('retry'));
         expect(await database.payments()).toEqual([paid]);
+      });
+
+      test.each<[string, Pay, string]>([
+        ['writes through it runs again', (em, pay) => pay(em), 'retry'],
+        ['forks it does not', (em, pay) => em.fork().transactional(pay), 'late'],
+      ])('work that is handed em after its rollback, and %s', async (_, write, paid) => {
+        const { orm, service } = await orms.node();
+        const pay = async (em: unknown, attempt: string) =>
+          service.once(() => write(em, async (own) => orm.pay(own, attempt)), em);
+        const rolledBack = deferred();
+        let late: Promise<unknown> | undefined;
+        const failing = orm.transaction(async (em) => [
+          (late = rolledBack.promise.then(async () => pay(em, 'late'))),
+          decline(),
+        ]);
+        await expect(failing).rejects.toThrow(Declined);
+        rolledBack.resolve();
+        await late;
+        await orm.transaction(async (em) => pay(em, 'retry'));
+        expect(await database.payments()).toEqual([paid]);
+      });
+
+      test('em.begin() on the injected manager keeps the locks of methods that use that', async () => {
+        const { orm, addInvoice } = await orms.node({ wait: '2s' });
+        const [{ RequestContext }, { em }] = [await imported('@mikro-orm/core'), orm.client];
+        const kept: unknown = await RequestContext.create(em, async () => {
+          await em.begin();
+          await addInvoice(em);
+          await em.transactional(async () => addInvoice(em));
+          const keys = await fixture.lockedKeys();
+          await em.commit();
+          return keys;
+        });
+        expect([kept, await fixture.lockedKeys(), await database.numbers()]).toEqual([['invoice'], [], [1, 2]]);
+      });
+
+      test('its decorators accept a locked method', async () => {
+        const { Transactional } = await imported('@mikro-orm/decorators/legacy');
+        const orm = await orms.open();
+        class Invoices {
+          readonly em = orm.client.em;
+
+          @Transactional()
+          @Locked('invoice')
+          async add(): Promise<void> {
+            await orm.addInvoice(this.em, 1);
+          }
+        }
+        await (await fixture.module({ providers: [Invoices] })).get(Invoices).add();
+        expect(await database.numbers()).toEqual([1]);
       });
 
       test('a callback that runs in no transaction keeps no lock', async () => {

@@ -4,9 +4,19 @@
  * - `adapter`, `host`: `@nestjs-cls/transactional`, with and without `holdLocksUntilCommit`.
  * - `typeorm`, `runner`: TypeORM, with a callback or on a query runner. They're `explicit` after `holdLocksUntilCommit`.
  * - `orm`: another ORM, with a callback. It's a `savepoint` if the transaction around it isn't around its caller.
+ * - `byHand`: another ORM, without a callback.
  */
 export type Origin =
-  'holdLocks' | 'adapter' | 'host' | 'typeorm' | 'explicitTypeorm' | 'runner' | 'explicitRunner' | 'orm' | 'savepoint';
+  | 'holdLocks'
+  | 'adapter'
+  | 'host'
+  | 'typeorm'
+  | 'explicitTypeorm'
+  | 'runner'
+  | 'explicitRunner'
+  | 'orm'
+  | 'savepoint'
+  | 'byHand';
 
 /** Each rule that depends on a transaction's origin, and the origins to which it applies. */
 const RULES = {
@@ -17,7 +27,11 @@ const RULES = {
   /** It may be only a savepoint, which the enclosing transaction can still roll back. */
   mayBeSavepoint: ['holdLocks', 'savepoint'],
   /** It's created just before the database's transaction, so the next one that an ORM begins in its context is this one. */
-  isAnnounced: ['adapter', 'host', 'orm', 'savepoint'],
+  isAnnounced: ['adapter', 'host', 'orm', 'savepoint', 'byHand'],
+  /** Only the calls that are handed its `tx` find it. */
+  isFoundByTx: ['byHand'],
+  /** A `tx` that we don't know may belong to it, as a copy of its own does. */
+  mayOwnAnyTx: ['holdLocks', 'adapter', 'host', 'explicitTypeorm', 'orm', 'savepoint'],
   /** Its statements need a client that we hand out, so work that hasn't taken that client has sent none. */
   handsOutClient: ['host'],
 } satisfies Record<string, readonly Origin[]>;

@@ -42,7 +42,7 @@ export class PoolWaiters {
   }
 
   /**
-   * Explains how these callers may have caused a timeout on a key. Warns if they hold a whole pool, which a 429
+   * Explains how these callers may have caused a timeout on a key. Warns if they may hold a whole pool, which a 429
    * wouldn't show.
    */
   explainTimeout(key: KeyName): TimeoutCause | undefined {
@@ -59,9 +59,12 @@ export class PoolWaiters {
     }
     if (!onKey) return undefined;
     const who = onKey.size === 1 ? '1 waiter is inside a transaction' : `${onKey.size} waiters are inside transactions`;
-    return {
-      text: `${who}, holding database connections or rows that the holder may need. ${LOCK_FIRST}`,
-      isCertain: false,
-    };
+    const text = `${who}, holding database connections or rows that the holder may need. ${LOCK_FIRST}`;
+    // Other ORMs than TypeORM don't tell the size of their pool.
+    if ([...onKey.keys()].some(({ hidesStatements }) => hidesStatements)) {
+      const message = `Lock "${key.text}": a call timed out, and the database pool may be full. ${text}`;
+      this.warnings.warn('POOL_EXHAUSTED', message, { once: labelOf(key) });
+    }
+    return { text, isCertain: false };
   }
 }

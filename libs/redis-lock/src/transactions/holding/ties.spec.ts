@@ -17,7 +17,14 @@ const ADAPTER = { isExplicit: true, database: undefined };
 
 /** By default, a plain lock inside the callbacks of open TypeORM transactions, which are named a, b and so on. */
 function decide(rule: (lock: LockFacts<Named>) => Named[], lock: Lock, given: Given[]): string {
-  const usual = { isOpen: true, isExplicit: false, mayBeSavepoint: false, hidesStatements: false, database: SHOP };
+  const usual = {
+    isOpen: true,
+    isExplicit: false,
+    mayBeSavepoint: false,
+    hidesStatements: false,
+    isFoundByTx: false,
+    database: SHOP,
+  };
   const ties = given.map(({ kind = 'callback', use = 'none', isAwaited = true, ...rest }, index) => {
     const transaction = { ...usual, name: 'abcd'[index]!, beganAt: index + 1, ...rest };
     return { transaction, kind, use, isAwaited };
@@ -48,6 +55,7 @@ describe('who keeps a lock', () => {
     ['idempotent work or a read lock: a write', IDEMPOTENT, [{ use: 'change' }], 'a'],
     ['an explicit transaction', { ...IDEMPOTENT, ...WROTE_ELSEWHERE }, [HOLD_LOCKS, { isExplicit: true }], 'ab'],
     ['hidden statements', {}, [PRISMA], 'a'],
+    ['a transaction without a callback, inside holdLocks', {}, [HOLD_LOCKS, { ...PRISMA, isFoundByTx: true }], 'ba'],
     ['hidden statements, and a write on another connection', WROTE_ELSEWHERE, [PRISMA], 'a'],
     ['hidden statements, in two transactions', {}, [PRISMA, PRISMA], 'ab'],
     ['hidden statements: idempotent work or a read lock', IDEMPOTENT, [PRISMA], ''],

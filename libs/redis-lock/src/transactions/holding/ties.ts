@@ -6,7 +6,8 @@ export interface TransactionFacts {
   readonly isExplicit: boolean;
   readonly mayBeSavepoint: boolean;
   readonly hidesStatements: boolean;
-  readonly database: object | undefined;
+  readonly isFoundByTx: boolean;
+  readonly database?: object | undefined;
   readonly beganAt: number;
 }
 
@@ -42,7 +43,8 @@ export interface LockFacts<T extends TransactionFacts> {
 /** The transactions that a lock has to outlast. The last one is the easiest for later calls to find. */
 export function keepersOf<T extends TransactionFacts>(lock: LockFacts<T>): T[] {
   const ties = [...lock.ties.filter(({ kind }) => kind === 'statement'), ...tiesAround(lock)];
-  return ties.filter((tie) => keeps(tie, lock)).map(({ transaction }) => transaction);
+  const keepers = ties.filter((tie) => keeps(tie, lock)).map(({ transaction }) => transaction);
+  return keepers.sort((a, b) => Number(b.isFoundByTx) - Number(a.isFoundByTx));
 }
 
 function keeps(tie: Tie, lock: LockFacts<TransactionFacts>): boolean {

@@ -5,16 +5,41 @@ export type Interceptor<Self = object> = (original: Method, self: Self, args: un
 
 const intercepted = new WeakSet<Method>();
 
+let isActive = false;
+
+/**
+ * Lets the interceptors run. An app's constructors can bind a method before its options say whether to watch
+ * transactions. So the methods are replaced first, and behave as before until this is called.
+ */
+export function activateInterceptors(): void {
+  isActive = true;
+}
+
 /** Replaces a method, once. It keeps its name, length and properties, and a test's mock stays what it is. */
-export function intercept<Self>(owner: object, name: string, apply: Interceptor<Self>): void {
+export function intercept<Self>(owner: object, name: string, interceptor: Interceptor<Self>): void {
+  const original: unknown = Reflect.get(owner, name);
+  if (typeof original === 'function' && !('mock' in original)) interceptEvenMock(owner, name, interceptor);
+}
+
+/** Like {@link intercept}, for an object that won't outlive a test's spy on its class. */
+export function interceptEvenMock<Self>(owner: object, name: string, interceptor: Interceptor<Self>): void {
   const own = Object.getOwnPropertyDescriptor(owner, name);
   const original = (own?.value ?? Reflect.get(owner, name)) as Method | undefined;
-  if (typeof original !== 'function' || 'mock' in original || intercepted.has(original)) return;
-  const value = new Proxy(original, { apply });
+  if (typeof original !== 'function' || intercepted.has(original)) return;
+  const value = new Proxy(original, new Handler(interceptor));
   intercepted.add(value);
   Reflect.defineProperty(
     owner,
     name,
     own && 'value' in own ? { value } : { value, configurable: true, writable: true },
   );
+}
+
+/** A getter adds no frame to the stack. */
+class Handler<Self> {
+  constructor(private readonly interceptor: Interceptor<Self>) {}
+
+  get apply(): Interceptor<Self> | undefined {
+    return isActive ? this.interceptor : undefined;
+  }
 }

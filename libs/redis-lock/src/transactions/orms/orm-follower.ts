@@ -1,0 +1,125 @@
+import { types } from 'node:util';
+import { isThenable } from '../../shared/type-guards.js';
+import { announcedTransaction, callerTransactions, enterTransaction, runInTransaction } from '../holding/context.js';
+import { Attempts, beginWork, runTransaction, withSteps, type CallbackSteps } from '../holding/run-transaction.js';
+import { Transaction, type Database } from '../holding/transaction.js';
+import { ByHandTransaction } from './by-hand-transaction.js';
+import { intercept, type Interceptor, type Method } from './intercept.js';
+import { OrmTransaction, type OrmTransactions } from './orm-transaction.js';
+import { TraceLink } from './trace-link.js';
+
+/** Follows the transactions that the clients of one class begin. */
+export class OrmFollower {
+  /** The size of the pool is unknown, so it must not cut a listener's wait short. */
+  readonly database: Database = { poolSize: Infinity };
+
+  constructor(readonly orm: OrmTransactions) {}
+
+  /** For a method that runs a callback in a transaction. It calls the ORM directly, to add no further frame to the stack. */
+  readonly withCallback: Interceptor = (original, self, args) => {
+    const index = args.findIndex((each) => typeof each === 'function');
+    if (index < 0) return original.apply(self, args);
+    const call = new CallWithCallback(this, self, args);
+    const context = call.attempts && enterTransaction(call.transaction);
+    let result: unknown;
+    try {
+      result = original.apply(self, args.with(index, withSteps(call, args[index] as Method)));
+    } finally {
+      context?.dispose();
+      // A synchronous driver, such as better-sqlite3, has finished.
+      if (context && !isThenable(result)) void call.transaction.end();
+    }
+    return isThenable(result) ? call.untilEnded(result) : result;
+  };
+
+  /** Notes that a call without a callback has begun a transaction, or a savepoint. */
+  beginByHand(tx: object, self: object, args: readonly unknown[]): void {
+    const parent = OrmTransaction.of(this.orm.parent?.(self as never, args));
+    if (parent?.transaction.isOpen) return this.follow(parent.transaction, tx, self, args, parent);
+    const announced = announcedTransaction();
+    const transaction = announced ?? new ByHandTransaction(this.database);
+    if (!announced) beginWork(transaction);
+    this.follow(transaction, tx, self, args);
+  }
+
+  /** Like {@link beginByHand}, for an ORM on top of another one, which must take its transaction for this one. */
+  async openByHand(begin: () => unknown, tx: object, self: object, args: readonly unknown[]): Promise<void> {
+    const announced = announcedTransaction();
+    const transaction = announced ?? new ByHandTransaction(this.database);
+    await (announced ? begin() : runInTransaction(transaction, begin));
+    if (!announced) beginWork(transaction);
+    if (this.orm.isInTransaction?.(tx as never) !== false) this.follow(transaction, tx, self, args);
+  }
+
+  follow(transaction: Transaction, tx: unknown, self: object, args: readonly unknown[], parent?: OrmTransaction): void {
+    const { orm } = this;
+    const followed = new OrmTransaction(transaction, { orm, tx, self, args }, parent);
+    if (tx !== Object(tx)) return;
+    if (orm.nestsOn) intercept(tx as object, orm.nestsOn, this.withCallback);
+    orm.follow?.(tx as never, followed, self as never);
+  }
+}
+
+/** One call of an ORM's method that takes a callback. */
+class CallWithCallback implements CallbackSteps {
+  readonly transaction: Transaction;
+  /** Undefined if the call joins a transaction that another one runs. */
+  readonly attempts: Attempts | undefined;
+  private readonly parentTx: unknown;
+  private readonly parent: OrmTransaction | undefined;
+  private readonly link = new TraceLink();
+  /** What the callback runs in, unless that is the parent. */
+  private followed: OrmTransaction | undefined;
+
+  constructor(
+    private readonly follower: OrmFollower,
+    private readonly self: object,
+    private readonly args: readonly unknown[],
+  ) {
+    const { orm, database } = follower;
+    this.parentTx = orm.parent ? orm.parent(self as never, args) : self;
+    const known = OrmTransaction.of(this.parentTx);
+    const parent = (this.parent = known?.transaction.isOpen ? known : undefined);
+    const isInParent = parent && callerTransactions().includes(parent.transaction);
+    const joined = isInParent ? parent.transaction : announcedTransaction();
+    const isSavepoint = parent ?? (orm.parent && this.parentTx);
+    // With a database, a savepoint would count as a newer transaction there, whose calls can't enter its parent's locks.
+    this.transaction = joined ?? (isSavepoint ? new Transaction('savepoint') : new Transaction('orm', database));
+    this.attempts = joined ? undefined : new Attempts(this.transaction);
+  }
+
+  onStart([tx]: readonly unknown[]): Promise<void> | undefined {
+    const { follower, transaction, parent } = this;
+    const restart = this.attempts?.onStart();
+    // With its parent's `tx`, the call opens no savepoint.
+    if (restart || (parent && tx === this.parentTx && !this.attempts)) return restart;
+    if (follower.orm.isInTransaction?.(tx as never) === false) return void transaction.end();
+    if (parent && tx === this.parentTx) transaction.orm = parent;
+    else {
+      follower.follow(transaction, tx, this.self, this.args, parent);
+      this.followed = OrmTransaction.of(tx);
+    }
+    return undefined;
+  }
+
+  onReturn(result: unknown): unknown {
+    const isAsync = isThenable(result);
+    if (this.followed) this.followed.isAsync = isAsync;
+    const endsAttempt = this.transaction.isOpen && (isAsync || !this.follower.orm.awaitsCommit);
+    return this.link.from(this.attempts && endsAttempt ? this.attempts.onReturn(result) : result);
+  }
+
+  /** Returns what the caller gets in place of the method's promise. */
+  untilEnded(result: PromiseLike<unknown>): PromiseLike<unknown> {
+    const linked = this.link.to(result.then.bind(result));
+    const outcome = this.attempts
+      ? runTransaction(this.transaction, async () => linked)
+      : linked.catch((error: unknown) => {
+          if (this.followed?.isSavepoint) this.followed.onRolledBack();
+          throw error;
+        });
+    // The promise of another library keeps its class.
+    const follow = (): Promise<unknown> => outcome;
+    return types.isPromise(result) ? outcome : result.then(follow, follow);
+  }
+}

@@ -1,0 +1,159 @@
+import { nextStep } from '../../engine/holding/logical-clock.js';
+import type { MysqlTransaction, OrmFacts, Transaction } from '../holding/transaction.js';
+import { ByHandTransaction } from './by-hand-transaction.js';
+
+/** How the transactions of one ORM work. `self` and `args` are those of the method that begins one. */
+export interface OrmTransactions<Self = never, Tx = never> {
+  /** The name of a method of `tx` that opens a savepoint, and isn't inherited from the client. */
+  readonly nestsOn?: string;
+  /** Whether a callback that returns no promise goes on until it calls `tx.commit()` or `tx.rollback()`. */
+  readonly awaitsCommit?: true;
+  /** Whether `tx` collects changes, and sends them later. */
+  readonly defersWrites?: true;
+  /** Returns the `tx` in which a call opens a savepoint. Without this, it's the call's `this`, if that is a `tx`. */
+  parent?(self: Self, args: readonly unknown[]): unknown;
+  /** Whether a callback runs in a transaction at all. */
+  isInTransaction?(tx: Tx): boolean;
+  /** Follows the ways in which a `tx` can end, as far as its class doesn't. */
+  follow?(tx: Tx, followed: OrmTransaction, self: Self): void;
+  /** Describes a transaction if it's on MySQL or MariaDB, without sending anything. */
+  mysql?(tx: Tx, self: Self, args: never): MysqlTransaction | undefined;
+}
+
+/** The call of an ORM that has begun a transaction or savepoint. */
+export interface Beginning {
+  readonly orm: OrmTransactions;
+  readonly tx: unknown;
+  readonly self: object;
+  readonly args: readonly unknown[];
+}
+
+/** How to end a transaction whose commit the application has called itself. */
+export interface Ending {
+  commit(): unknown;
+  rollBack(refusal: unknown): unknown;
+  /** Whether it can still commit after this error of its commit. */
+  mayRetry?(error: unknown): boolean | undefined;
+}
+
+const byTx = new WeakMap<object, OrmTransaction>();
+
+/** A transaction of an ORM, or one of its savepoints. */
+export class OrmTransaction implements OrmFacts {
+  /** Whether its callback has returned a promise. */
+  isAsync = false;
+  /** Whether the library has rolled it back in place of a commit. */
+  isRefused = false;
+  private readonly beganAt = nextStep();
+  /** Set while a commit waits for the check of its locks. */
+  private verifying: Promise<void> | undefined;
+
+  /** @param parent the one in which it's a savepoint. */
+  constructor(
+    readonly transaction: Transaction,
+    readonly beginning: Beginning,
+    readonly parent?: OrmTransaction,
+  ) {
+    if (!this.isSavepoint) transaction.orm = this;
+    // A test's fake may pass no `tx`.
+    if (beginning.tx === Object(beginning.tx)) this.addTx(beginning.tx as object);
+  }
+
+  /** The last one for which an object has stood. */
+  static of(tx: unknown): OrmTransaction | undefined {
+    return byTx.get(tx as object);
+  }
+
+  addTx(tx: object): void {
+    byTx.set(tx, this);
+  }
+
+  /** Whether it's only a part of its {@link transaction}. */
+  get isSavepoint(): boolean {
+    return this.parent?.transaction === this.transaction;
+  }
+
+  get outermost(): Transaction {
+    return this.parent?.outermost ?? this.transaction;
+  }
+
+  get defersWrites(): boolean {
+    return this.beginning.orm.defersWrites === true;
+  }
+
+  get mysql(): MysqlTransaction | undefined {
+    if (this.parent || this.transaction.mayBeSavepoint) return this.parent?.mysql;
+    const { orm, tx, self, args } = this.beginning;
+    try {
+      return orm.mysql?.(tx as never, self as never, args as never);
+    } catch {
+      // It's a test's fake, or an unknown version of the ORM.
+      return undefined;
+    }
+  }
+
+  /** Whether a commit at this point is the application's own, which no check has come before. */
+  get commitsByHand(): boolean {
+    const { transaction } = this;
+    const isDoomed = transaction.isFoundByTx && transaction.refusal !== undefined;
+    return !this.isSavepoint && (transaction.is('working') || isDoomed);
+  }
+
+  /** Runs in place of the ORM's commit. */
+  commit(ending: Ending): unknown {
+    return this.inOrder(() => (this.commitsByHand ? this.commitByHand(ending) : ending.commit()));
+  }
+
+  /** Runs in place of the ORM's rollback. */
+  rollBack(send: () => unknown): unknown {
+    return this.inOrder(() => {
+      const { transaction } = this;
+      // A second rollback would throw in the app's `catch` block, and hide why the commit was refused.
+      if (this.isRefused) return Promise.resolve();
+      const endsIt = transaction.isFoundByTx && !this.isSavepoint;
+      // A commit that the app hasn't awaited decides the outcome.
+      if (endsIt && transaction.is('committing')) return send();
+      this.onRolledBack();
+      return endsIt ? Promise.try(send).finally(() => transaction.end()) : send();
+    });
+  }
+
+  /** An app that doesn't await its commit relies on that being sent before whatever it calls next. */
+  inOrder(send: () => unknown): unknown {
+    return this.verifying ? this.verifying.then(send, send) : send();
+  }
+
+  onCommitted(): void {
+    if (!this.isSavepoint) this.transaction.settle(true);
+  }
+
+  onRolledBack(): void {
+    if (!this.transaction.isSettled) this.transaction.rolledBackTo(this.beganAt);
+  }
+
+  private async commitByHand(ending: Ending): Promise<unknown> {
+    const { transaction } = this;
+    transaction.moveTo('committing');
+    try {
+      if (transaction.mayRefuse) await (this.verifying = transaction.verify());
+      this.verifying = undefined;
+    } catch (refusal) {
+      this.verifying = undefined;
+      transaction.moveTo('working');
+      const undone = Promise.try(() => ending.rollBack(refusal));
+      this.isRefused = true;
+      await Promise.allSettled([undone]);
+      throw refusal;
+    }
+    try {
+      const result = await ending.commit();
+      this.onCommitted();
+      await transaction.end();
+      return result;
+    } catch (error) {
+      if (transaction instanceof ByHandTransaction && !ending.mayRetry?.(error)) await transaction.onCommitFailed();
+      else transaction.moveTo('working');
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,125 @@
+import { describe, expect, test } from '@jest/globals';
+import { Controller, Post, Req, type CallHandler, type ExecutionContext } from '@nestjs/common';
+import { holdLocks, LockedHandler, LockLostError } from 'nestjs-redis-lock';
+import { from, lastValueFrom } from 'rxjs';
+import { upTo } from '../support/database.js';
+import { Declined } from '../support/openers.js';
+import { byHand, decline, elsewhere, type Node, type OrmFixture } from './orm-fixture.js';
+
+/** What holds with each ORM that has transactions without a callback. */
+export function describeByHand(orms: OrmFixture): void {
+  const { nest, tables } = orms;
+  const addInvoice = async ({ orm, service }: Node, tx: unknown, handed: unknown = tx) =>
+    service.locked(async () => orm.addInvoice(tx, (await orm.countInvoices(tx)) + 1), handed);
+
+  describe('a transaction without a callback', () => {
+    test('keeps the lock of a method that is handed it, and lets in the next one that is', async () => {
+      const nodes = [await orms.node(), await orms.node()];
+      await Promise.all(
+        upTo(6).map(async (call) => {
+          const node = nodes[call % 2]!;
+          await byHand(node.orm, async (tx) => {
+            await addInvoice(node, tx);
+            expect(await nest.isLocked('invoice')).toBe(true);
+            await elsewhere(async () => addInvoice(node, tx, { user: 1, tx }));
+          });
+        }),
+      );
+      expect([await tables.numbers(), orms.warned(), await nest.lockedKeys()]).toEqual([upTo(12), [], []]);
+    });
+
+    test('does so for a method that returns an Observable', async () => {
+      const { orm, service } = await orms.node({ wait: '2s' });
+      const call = async (tx: unknown) => lastValueFrom(service.observed(() => 1, tx));
+      const kept = await byHand(orm, async (tx) => [await call(tx), await call(tx), await nest.lockedKeys()]);
+      expect(kept).toEqual([1, 1, ['invoice']]);
+    });
+
+    test('does so for @LockedHandler, if the request has it', async () => {
+      const orm = await orms.open();
+      @Controller()
+      class Payments {
+        @Post()
+        @LockedHandler('invoice')
+        async pay(@Req() { tx }: { tx: unknown }): Promise<void> {
+          await orm.pay(tx, 'paid');
+        }
+      }
+      let kept: string[] = [];
+      const intercept = (context: ExecutionContext, next: CallHandler) =>
+        from(
+          byHand(orm, async (tx) => {
+            Object.assign(context.switchToHttp().getRequest<object>(), { tx });
+            await lastValueFrom(next.handle());
+            kept = await nest.lockedKeys();
+          }),
+        );
+      const configure = (app: { useGlobalInterceptors(each: object): unknown }) =>
+        app.useGlobalInterceptors({ intercept });
+      const server = await nest.server({ ...orms.partsWith(orm), controllers: [Payments], configure });
+      const { status } = await server.post('/', {});
+      expect([status, kept, await nest.lockedKeys(), await tables.payments()]).toEqual([
+        201,
+        ['invoice'],
+        [],
+        ['paid'],
+      ]);
+    });
+
+    test('stores a result only if it commits', async () => {
+      const { orm, service } = await orms.node();
+      const pay = async (attempt: string, end = (): void => undefined) =>
+        byHand(orm, async (tx) => [await service.once(async () => orm.pay(tx, attempt), tx), end()]);
+      await expect(pay('undone', decline)).rejects.toThrow(Declined);
+      expect(await nest.lockedKeys()).toEqual([]);
+      for (const attempt of ['retry', 'repeat']) await pay(attempt);
+      expect(await tables.payments()).toEqual(['retry']);
+    });
+
+    test("is rolled back if a lock was lost, and the app's own rollback doesn't hide that", async () => {
+      const node = await orms.node();
+      const losing = byHand(node.orm, async (tx) => [
+        await addInvoice(node, tx),
+        await nest.redis.del(nest.redisKey('invoice')),
+      ]);
+      await expect(losing).rejects.toThrow(LockLostError);
+      expect(await tables.numbers()).toEqual([]);
+    });
+
+    test('under a lock lets nested calls in, and keeps that lock if it outlasts it', async () => {
+      const node = await orms.node({ wait: '2s' });
+      const { commit } = (await node.service.locked(async () => {
+        const begun = await node.orm.begin!();
+        await addInvoice(node, begun.tx);
+        await addInvoice(node, begun.tx, null);
+        return begun;
+      })) as { commit: () => Promise<void> };
+      expect(await nest.lockedKeys()).toEqual(['invoice']);
+      await commit();
+      expect([await tables.numbers(), await nest.lockedKeys()]).toEqual([[1, 2], []]);
+    });
+
+    test('makes a call that is not handed it wait, unless it is inside holdLocks', async () => {
+      const node = await orms.node();
+      const work = async (tx: unknown) => [
+        await addInvoice(node, tx),
+        await node.locks.run('invoice', () => 1, { wait: '1s' }),
+      ];
+      await expect(byHand(node.orm, work)).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
+      expect(nest.logs.of('warn')).toEqual([expect.stringMatching(/^\[KEPT_BY_TRANSACTION].*handed tx.*holdLocks/)]);
+      await holdLocks(async () => byHand(node.orm, work));
+      expect(await tables.numbers()).toEqual([1]);
+    });
+
+    test('keeps nothing of a call in locks.detached(), or after its end', async () => {
+      const { orm, service, locks } = await orms.node();
+      const ended = await byHand(orm, async (tx) => {
+        await locks.detached(async () => service.locked(() => 1, tx));
+        expect(await nest.lockedKeys()).toEqual([]);
+        return { tx };
+      });
+      await service.locked(() => 1, ended.tx);
+      expect(await nest.lockedKeys()).toEqual([]);
+    });
+  });
+}
