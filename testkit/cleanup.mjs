@@ -4,6 +4,12 @@ export class Cleanup {
   #tasks = [];
   /** @type {Promise<void> | undefined} */
   #running;
+  #report;
+
+  /** @param {(error: unknown) => void} [report] prints the error of a task */
+  constructor(report = (error) => console.error(error)) {
+    this.#report = report;
+  }
 
   /** @param {() => unknown} task may return a promise */
   add(task) {
@@ -26,7 +32,7 @@ export class Cleanup {
       try {
         await task();
       } catch (error) {
-        console.error(error);
+        this.#report(error);
         process.exitCode = 1;
       }
     }

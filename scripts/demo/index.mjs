@@ -21,7 +21,8 @@ import { measureTakeover } from './takeover.mjs';
 
 const json = process.argv.includes('--json');
 const staysOpen = process.argv.includes('--open');
-const cleanup = new Cleanup();
+const report = (/** @type {unknown} */ error) => console.error(error instanceof GivenServerError ? error.message : error);
+const cleanup = new Cleanup(report);
 const control = new Control();
 const progress = new Progress(4 + 2 * routes.length + turns.length + watchedSeconds);
 
@@ -136,7 +137,7 @@ try {
   // Ignore errors after a signal: the shutdown causes them.
   if (!cleanup.started) {
     progress.end();
-    console.error(error instanceof GivenServerError ? error.message : error);
+    report(error);
     process.exitCode = 1;
   }
   await cleanup.run();

@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { checkGivenServers, deleteKeys } from '../../testkit/servers/given-servers.mjs';
-import { createDatabase } from '../../testkit/sale/database.mjs';
+import { checkGivenServers, deleteKeys, dropDatabases, explain, queryServer } from '../../testkit/servers/given-servers.mjs';
 import { startMariadb, startRedis } from '../../testkit/servers/index.mjs';
 
 /** @typedef {Awaited<ReturnType<typeof startServers>>} Servers */
@@ -10,7 +9,8 @@ import { startMariadb, startRedis } from '../../testkit/servers/index.mjs';
 const durable = ['--appendonly', 'yes', '--appendfsync', 'always'];
 
 /**
- * Starts private servers, or uses those at REDIS_URL and DATABASE_URL.
+ * Starts private servers, or uses those at REDIS_URL and DATABASE_URL. The cleanup removes whatever has the returned
+ * `name` from the latter.
  *
  * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  * @param {(line: string) => void} tell
@@ -19,9 +19,19 @@ const durable = ['--appendonly', 'yes', '--appendfsync', 'always'];
 export async function startServers(cleanup, tell) {
   /** A unique prefix for every Redis key and database name of this run. */
   const name = `flash_sale_demo_${randomBytes(6).toString('hex')}`;
-  const tryDatabase = async (/** @type {string} */ url) => void (await createDatabase(url, `${name}_check`, cleanup));
+  /** @param {string} variable @param {string} what @param {() => Promise<void>} remove */
+  const removeLater = (variable, what, remove) =>
+    cleanup.add(() =>
+      remove().catch((error) => {
+        throw explain(`Can't clean up at ${variable}`, error, `Delete the ${what} with ${name} in their names yourself`);
+      }),
+    );
+  const tryDatabase = async (/** @type {string} */ url) => {
+    await queryServer(url, `CREATE DATABASE ${name}_check`);
+    removeLater('DATABASE_URL', 'databases', () => dropDatabases(url, name));
+  };
   const { redisUrl, databaseUrl } = await checkGivenServers({ tell, tryDatabase });
-  if (redisUrl) cleanup.add(() => deleteKeys(redisUrl, name));
+  if (redisUrl) removeLater('REDIS_URL', 'keys', () => deleteKeys(redisUrl, name));
   const [redis, database] = await Promise.all([
     redisUrl ? { url: redisUrl } : privateServer(startRedis({ args: durable }), cleanup),
     databaseUrl ? { url: databaseUrl } : privateServer(startMariadb({ durable: true }), cleanup),

@@ -2,10 +2,11 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { startServers } from '../../scripts/demo/servers.mjs';
+import { Child } from '../../testkit/child.mjs';
 import { Cleanup } from '../../testkit/cleanup.mjs';
 import { queryServer } from '../../testkit/servers/given-servers.mjs';
 import { addressOf } from '../../testkit/servers/given-urls.mjs';
-import { run } from '../../testkit/run.mjs';
+import { root, run } from '../../testkit/run.mjs';
 import { createDatabase } from '../../testkit/sale/database.mjs';
 import { freePort, startMariadb, startRedis } from '../../testkit/servers/index.mjs';
 import type { MariadbServer, RedisServer } from '../../testkit/servers/index.mjs';
@@ -111,6 +112,22 @@ describeWithServers("On another project's servers", () => {
     ]);
     expect(await contents()).toEqual(before);
   });
+
+  test('the demo says in a line each what it has left on servers that have died', async () => {
+    await using ownRedis = await startRedis();
+    await using ownMariadb = await startMariadb();
+    const env = { ...process.env, REDIS_URL: ownRedis.url, DATABASE_URL: ownMariadb.url };
+    const demo = new Child(process.execPath, DEMO, { cwd: root, env });
+    cleanup.add(() => demo.stop());
+    await demo.printed(/Watch the first sales/);
+    demo.kill('SIGSTOP');
+    await Promise.all([ownRedis.kill(), ownMariadb.kill()]);
+    demo.kill('SIGINT');
+    await demo.stop(60_000);
+    expect(demo.output).toMatch(/^Can't clean up at REDIS_URL: .* the keys with flash_sale_demo_\w+ in/m);
+    expect(demo.output).toMatch(/^Can't clean up at DATABASE_URL: .* the databases with flash_sale_demo_\w+ in/m);
+    expect(demo.output).not.toMatch(/^ +at /m);
+  }, 180_000);
 
   test('a postgres:// URL gives the tests and the demo a private server', async () => {
     const env = { DATABASE_URL: `postgres://shop:${PASSWORD}@127.0.0.1:${await freePort()}/shop` };

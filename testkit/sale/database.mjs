@@ -4,7 +4,7 @@ import { queryServer } from '../servers/given-servers.mjs';
 /** @typedef {Awaited<ReturnType<typeof createDatabase>>} Database */
 
 /**
- * Creates a separate database for a sale on the given server.
+ * Creates a separate database for a sale. Whoever provides the server removes it.
  *
  * @param {string} serverUrl
  * @param {string} name
@@ -16,7 +16,6 @@ export async function createDatabase(serverUrl, name, cleanup) {
   // Use a pool, because a single connection wouldn't survive a server restart.
   const connections = createPool({ uri: url, connectionLimit: 2 });
   cleanup.add(() => connections.end());
-  cleanup.add(() => connections.query(`DROP DATABASE IF EXISTS ${name}`));
 
   return {
     url,

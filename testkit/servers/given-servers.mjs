@@ -36,11 +36,15 @@ async function check(variable, url, attempt, tell) {
     tell(`Using the server at ${addressOf(url)}, from ${variable}.`);
     await attempt(url);
   } catch (error) {
-    // Without a cause, because a driver's error may hold the password.
-    const { message, code } = /** @type {NodeJS.ErrnoException} */ (error);
-    const reason = (message || String(code)).replace(/\.$/, '');
-    throw new GivenServerError(`Can't use ${variable}: ${reason}. Correct it, or unset it to use a private server.`);
+    throw explain(`Can't use ${variable}`, error, 'Correct it, or unset it to use a private server');
   }
+}
+
+/** @param {string} problem @param {unknown} error of a driver @param {string} remedy */
+export function explain(problem, error, remedy) {
+  // Without a cause, because a driver's error may hold the password.
+  const { message, code } = /** @type {NodeJS.ErrnoException} */ (error);
+  return new GivenServerError(`${problem}: ${(message || String(code)).replace(/\.$/, '')}. ${remedy}.`);
 }
 
 /** @param {string} url */
@@ -61,6 +65,18 @@ export async function deleteKeys(redisUrl, name) {
       if (keys.length > 0) await redis.unlink(keys);
     }
   });
+}
+
+/**
+ * Drops the databases whose names start with `name`.
+ *
+ * @param {string} serverUrl
+ * @param {string} name unique to this run
+ */
+export async function dropDatabases(serverUrl, name) {
+  for (const { found } of await queryServer(serverUrl, 'SELECT schema_name AS found FROM information_schema.schemata')) {
+    if (found.startsWith(name)) await queryServer(serverUrl, `DROP DATABASE ${found}`);
+  }
 }
 
 /** @param {string} url @param {(redis: Redis) => Promise<unknown>} work */
