@@ -26,13 +26,19 @@ describeWithMariadb('the flash sale', () => {
   beforeAll(() => void (app = node(0)));
   afterEach(() => void jest.restoreAllMocks());
 
-  describe.each(routes)('POST /voucher-order/seckill/:voucherId%s', (route) => {
-    // The interceptor builds its key before the pipes run, so it's the first to refuse a value that isn't an integer.
-    const malformed = (part: string, name: string): unknown =>
-      route === '/interceptor'
-        ? expect.stringContaining(`Invalid lock key: check ${part}.${name}`)
-        : `${name} must be a positive integer`;
+  describe.each([...routes, '/queued'])('POST /voucher-order/seckill/:voucherId%s responds with 400', (route) => {
+    test.each([undefined, 'abc', '07', '1.5', '1e3', '0', '-1', '9007199254740993'])('for the user id %s', async (user) => {
+      const message = 'x-user-id must be a positive integer. Send this header, or click Authorize at /api';
+      expect(await app.buy(1, route, user)).toMatchObject({ status: 400, message });
+    });
 
+    test.each(['abc', '07', '0'])('for the voucher id %s', async (voucherId) => {
+      const message = 'voucherId must be a positive integer';
+      expect(await app.buy(voucherId, route, 7)).toMatchObject({ status: 400, message });
+    });
+  });
+
+  describe.each(routes)('POST /voucher-order/seckill/:voucherId%s', (route) => {
     test('gives a user one order, and refuses a second', async () => {
       const voucherId = await app.newVoucher();
       const { status, body } = await app.buy(voucherId, route, 7);
@@ -67,29 +73,6 @@ describeWithMariadb('the flash sale', () => {
       expect(await app.buy(early, route, 7)).toMatchObject({ status: 400, message: 'The sale has not begun' });
       expect(await app.buy(late, route, 7)).toMatchObject({ status: 400, message: 'The sale is over' });
       expect(await app.buy(99_999, route, 7)).toMatchObject({ status: 404, message: 'No such voucher' });
-    });
-
-    test.each([undefined, 'abc', '07', '1.5', '1e3'])(
-      'responds with 400 for the malformed user id %s',
-      async (user) => {
-        expect(await app.buy(1, route, user)).toMatchObject({
-          status: 400,
-          message: malformed('headers', 'x-user-id'),
-        });
-      },
-    );
-
-    test.each(['0', '-1', '9007199254740993'])('responds with 400 for the user id %s', async (user) => {
-      expect(await app.buy(1, route, user)).toMatchObject({
-        status: 400,
-        message: 'x-user-id must be a positive integer',
-      });
-    });
-
-    test('responds with 400 for a voucher id that is not in canonical form', async () => {
-      const message = malformed('params', 'voucherId');
-      expect(await app.buy('abc', route, 7)).toMatchObject({ status: 400, message });
-      expect(await app.buy('07', route, 7)).toMatchObject({ status: 400, message });
     });
   });
 
