@@ -17,7 +17,7 @@ export interface Confirmation {
   readonly name: string;
   readonly title: string;
   /** Shown above the consequences. */
-  readonly details?: (now: number) => TemplateResult;
+  readonly details?: (ui: Ui) => TemplateResult;
   readonly consequences: readonly string[];
   /** The label of the button that confirms. */
   readonly confirm: string;
@@ -79,7 +79,7 @@ function content(confirmation: Confirmation, ui: Ui): TemplateResult {
   return html`
     <h2 id="question">${confirmation.title}</h2>
     <p class="key">${untrusted(confirmation.name)}</p>
-    ${confirmation.details?.(ui.now)}
+    ${confirmation.details?.(ui)}
     <ul>
       ${confirmation.consequences.map((consequence) => html`<li>${consequence}</li>`)}
     </ul>

@@ -1,4 +1,4 @@
-import { html } from 'lit-html';
+import { html, type TemplateResult } from 'lit-html';
 import type { LockMember } from '../../src/shared/lock-members.js';
 import { release } from '../data/actions.js';
 import { untilProcessReturns } from '../data/outdating.js';
@@ -6,6 +6,7 @@ import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { openDialog } from './dialog.js';
 import { processName } from './labels-and-links.js';
+import type { Ui } from './ui.js';
 
 /** The member that is to lose its lock or its place in the queue. */
 interface Target {
@@ -27,12 +28,17 @@ export function confirmRelease({ key, member, holds }: Target, redraw: () => voi
     if (removed.length > 0) return words.removed(name);
     return holds ? words.nothing(name) : words.notWaiting(name);
   };
+  const details = ({ state, now }: Ui): TemplateResult => {
+    // The callers that a waiter stands for come and go while the dialog is open.
+    const { since } = state.open?.waiters.find((waiter) => waiter.member === member.member) ?? member;
+    return html`<p>${(holds ? words.held : words.waited)(time(since), now - since)}</p>`;
+  };
   openDialog(
     {
       kind: 'lock',
       name: key,
       title: holds ? words.title(name) : words.removeTitle(name),
-      details: (now) => html`<p>${(holds ? words.held : words.waited)(time(member.since), now - member.since)}</p>`,
+      details,
       consequences: holds ? consequences : words.removeConsequences,
       confirm: holds ? words.confirm : words.removeConfirm,
       act,

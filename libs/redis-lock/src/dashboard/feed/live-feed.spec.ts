@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { lockKey, LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
+import { hasLongWaits } from '../../../page/data/long-waits.js';
 import { PageState } from '../../../page/data/page-state.js';
 import { MemoryFixture, times } from '../../../../../test/support/memory-fixture.js';
 import { sleep, time } from '../../shared/time.js';
@@ -78,6 +79,101 @@ describe('a page', () => {
     await reporting().acquire('order:7');
     fixture.queue(reporting(), 'order:7', times(120, { fair: true }));
     expect((await shown()).locks.get('order:7')?.waiting).toBe(120);
+  });
+
+  describe('of a lock agrees with the list', () => {
+    /** Opens the lock's page, and returns it after some time. */
+    async function watched(key: string, ms: number): Promise<PageState> {
+      feed = new LiveFeed(silent() as never);
+      const { page } = open(key);
+      await fixture.pass(ms);
+      return page;
+    }
+
+    test('on how long callers have waited, although their process queues anew after each turn', async () => {
+      const began = Date.now();
+      for (const client of [reporting(), reporting()]) {
+        for (let n = 0; n < 6; n++) client.run('order:7', async () => sleep(5_000), { wait: '1h' }).catch(() => 0);
+      }
+      const page = await watched('order:7', 24_000);
+      expect(page.locks.get('order:7')).toMatchObject({ waiting: 7, waitingSince: began });
+      expect(page.open?.waiters.map(({ since }) => since)).toEqual([began, began]);
+      expect(page.open?.waiters.reduce((sum, { callers = 0 }) => sum + callers, 0)).toBe(7);
+    });
+
+    test('on how long callers have waited, although their place is older than any of them', async () => {
+      await silent().acquire('order:7', { ttl: '1h' });
+      const [client, began] = [reporting(), Date.now()];
+      const arrivals = setInterval(() => fixture.queue(client, 'order:7', [{ wait: '3s' }]), 2_000);
+      const page = await watched('order:7', 39_900);
+      clearInterval(arrivals);
+      const since = page.locks.get('order:7')?.waitingSince ?? 0;
+      expect(since).toBeGreaterThanOrEqual(began + 36_000);
+      expect(page.open?.waiters).toMatchObject([{ since }]);
+    });
+
+    test('and has the time of each fair caller', async () => {
+      await silent().acquire('order:7', { ttl: '1h' });
+      const [client, began] = [reporting(), Date.now()];
+      for (let n = 0; n < 3; n++) {
+        fixture.queue(client, 'order:7', [{ fair: true }]);
+        await fixture.pass(2_000);
+      }
+      const page = await watched('order:7', 3_000);
+      expect(page.open?.waiters.map(({ since }) => since - began)).toEqual([0, 2_000, 4_000]);
+      expect(page.locks.get('order:7')?.waitingSince).toBe(began);
+    });
+
+    test('and tells the readers of a process from its writers', async () => {
+      await silent().readWrite('catalog').write.acquire({ ttl: '1h' });
+      const [lock, began] = [reporting().readWrite('catalog'), Date.now()];
+      for (let n = 0; n < 2; n++) lock.write.run(() => 0, { wait: '1h' }).catch(() => 0);
+      await fixture.pass(10_000);
+      for (let n = 0; n < 3; n++) lock.read.run(() => 0, { wait: '1h' }).catch(() => 0);
+      const page = await watched('catalog', 3_000);
+      expect(page.open?.waiters).toMatchObject([
+        { mode: 'write', callers: 2, since: began },
+        { mode: 'read', callers: 3, since: began + 10_000 },
+      ]);
+      expect(page.locks.get('catalog')).toMatchObject({ waiting: 5, waitingSince: began });
+    });
+
+    test('and does not take the time of a candidate for that of a caller behind it', async () => {
+      const candidate = reporting();
+      for (const client of [silent(), candidate]) client.elect('leader', { onElected: () => undefined });
+      await fixture.pass(60_000);
+      const since = Date.now();
+      fixture.queue(candidate, 'leader', times(1));
+      const page = await watched('leader', 3_000);
+      expect([page.locks.get('leader')?.waitingSince, page.open?.waiters[0]?.since]).toEqual([since, since]);
+    });
+
+    test('on whether many holders have blocked their callers for long, and on the lease that ends first', async () => {
+      const partner = silent().semaphore('partner', { permits: 6 });
+      for (const ttl of ['2h', '2h', '2h', '1h', '2h'] as const) await partner.acquire({ ttl });
+      await fixture.pass(120_000);
+      await partner.acquire({ ttl: '2h' });
+      reporting()
+        .semaphore('partner', { permits: 6 })
+        .acquire({ wait: '1h' })
+        .catch(() => 0);
+      const { locks, open: lock } = await watched('partner', 3_000);
+      const [listed, opened] = [locks.get('partner'), lock].map((row) => ({
+        isFlagged: row && hasLongWaits(row, Date.now()),
+        until: Math.min(...(row?.holders.map(({ until }) => until) ?? [])),
+      }));
+      expect(listed).toEqual(opened);
+      expect(listed?.isFlagged).toBe(false);
+    });
+
+    test('on the length of a lease that was partly over when the page was opened', async () => {
+      await silent().acquire('order:7', { ttl: '1m', renew: false });
+      await shown();
+      const { page } = open('order:7');
+      await fixture.pass(1_000);
+      expect(page.open?.holders).toEqual(page.locks.get('order:7')?.holders);
+      expect(page.open?.holders[0]?.lease).toBe(59_990);
+    });
   });
 
   test('forgets the callers of processes that have stopped, although no other reports', async () => {
@@ -280,6 +376,16 @@ describe('a page', () => {
       await fixture.pass(5_000);
       expect([...page.locks.keys()].sort()).toEqual(others);
       expect(page.processes).toMatchObject([{ waits: 4 }, { holds: 4 }]);
+    });
+
+    test("lists what a lock's own page shows, without waiting for the scan", async () => {
+      const held = await silent().acquire('order:7', LONG);
+      const page = await scanning();
+      open('order:7');
+      await held.release();
+      const { fencingToken } = await silent().acquire('order:7', LONG);
+      await fixture.pass(1_000);
+      expect(page.locks.get('order:7')?.holders).toMatchObject([{ token: fencingToken }]);
     });
 
     test('never has more than 1,000 locks, and prefers those that the scan has found', async () => {

@@ -69,6 +69,7 @@ export class LiveFeed {
       rowOf: rowFor,
       eventsOf: (key) => this.collector.eventsOf(key),
       waitsOf: (key) => this.collector.waits.get(key),
+      updateList: (lock) => this.lockPoller.update(lock),
     });
     this.collector = new ReportCollector(
       randomUUID(),

@@ -86,6 +86,12 @@ export class LockPoller {
     this.forget();
   }
 
+  /** Takes a lock that was read apart from the scan. Returns its row, if it has one. */
+  update(lock: LockDetails): LockRow | undefined {
+    if (this.stopping && !isTaskBookkeeping(lock.key)) this.record([lock]);
+    return this.rows.get(lock.key);
+  }
+
   private forget(): void {
     this.isComplete = false;
     this.more = false;

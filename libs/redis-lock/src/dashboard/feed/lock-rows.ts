@@ -1,11 +1,11 @@
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import { stripKeyValues } from '../../shared/key-label.js';
 import type { LockHolding } from '../../shared/lock-members.js';
-import { processOf } from '../../shared/process-name.js';
-import { clientOf, isCandidateMember } from '../../store/layout.js';
-import type { Holder, LockRow, Waiter } from '../frames.js';
-import { hasAllWaits, type Report, type Waits } from '../reporting/messages.js';
+import { clientOf } from '../../store/layout.js';
+import type { Holder, LockRow } from '../frames.js';
+import { hasAllWaits, type Report } from '../reporting/messages.js';
 import { closestTemplate } from '../templates.js';
+import { isLive, toWaiters, type WaitsByProcess } from './waiters.js';
 
 /** How many holders a row names in any case. */
 const FIRST_HOLDERS = 3;
@@ -17,8 +17,7 @@ const JITTER_MS = 500;
 interface RowContext {
   /** The templates that processes report. */
   readonly templates: readonly string[];
-  /** The callers that wait for the lock, by process, as far as it's reported. */
-  readonly waits: ReadonlyMap<string, Waits> | undefined;
+  readonly waits: WaitsByProcess;
   readonly reportOf: (process: string) => Report | undefined;
   /** The lock's previous row. */
   readonly before: LockRow | undefined;
@@ -28,14 +27,13 @@ interface RowContext {
 export function toLockRow(lock: LockDetails, context: RowContext): LockRow {
   const { key, kind = 'lock', holders, permits, restMs, handedOff } = lock;
   const { templates, before } = context;
-  const earlier = new Map(before?.holders.map((holder) => [holder.member, holder]));
   const taken = holders.reduce((sum, holder) => sum + holder.permits, 0);
   const restsUntil = restMs === undefined ? undefined : ignoreJitter(Date.now() + restMs, before?.restsUntil);
   return {
     key,
     template: closestTemplate(key, templates, stripKeyValues(key)),
     kind,
-    holders: namedHolders(holders).map((holder) => toHolder(holder, earlier.get(holder.member))),
+    holders: namedHolders(toHolders(lock, before?.holders)),
     held: holders.length,
     ...(kind === 'semaphore' && { permits: { taken, all: permits } }),
     ...describeWaits(lock, context),
@@ -44,33 +42,22 @@ export function toLockRow(lock: LockDetails, context: RowContext): LockRow {
   };
 }
 
-/** The members in the store's queue, then the reported callers that it doesn't name, such as those behind a local holder. */
-export function toWaiters({ waiters }: LockDetails, waits: RowContext['waits']): Waiter[] {
-  const byProcess = Map.groupBy(waiters, ({ member }) => clientOf(member));
-  const queued = waiters.map((waiter): Waiter => {
-    const id = clientOf(waiter.member);
-    const callers = waits?.get(id)?.callers;
-    // A member's name tells only for whom it was made. Its process knows whom it stands for now.
-    if (callers === undefined ? isCandidateMember(waiter.member) : callers === 0)
-      return { ...waiter, isCandidate: true };
-    return { ...waiter, ...(callers && byProcess.get(id)?.length === 1 && { callers }) };
-  });
-  const others = [...(waits ?? [])].filter(([id, { callers }]) => callers > 0 && !byProcess.has(id));
-  const local = others.map(([id, { callers, since }]): Waiter => {
-    return { member: '', ...processOf(`${id}#0`), since, mode: 'lock', callers };
-  });
-  return [...queued, ...local];
+/** All holders, the oldest first. The store orders them by the end of their leases, which changes at each renewal. */
+export function toHolders({ holders }: LockDetails, before: readonly Holder[] = []): Holder[] {
+  const earlier = new Map(before.map((holder) => [holder.member, holder]));
+  const oldestFirst = holders.toSorted((one, other) => one.token - other.token);
+  return oldestFirst.map((holder) => toHolder(holder, earlier.get(holder.member)));
 }
 
-/** A waiter that isn't subscribed has died in the queue. */
-export function isLive({ listening }: Waiter): boolean {
-  return listening !== false;
-}
-
-/** Every process is among them, so that the page's filter finds all of its locks. */
-function namedHolders(holders: readonly LockHolding[]): LockHolding[] {
+/**
+ * Every process is among them, so that the page's filter finds all of its locks. So are the newest holder and the one
+ * whose lease ends first, so that the list comes to the same figures as the lock's own page.
+ */
+function namedHolders(holders: readonly Holder[]): Holder[] {
   const firstOf = new Map(holders.toReversed().map((holder) => [clientOf(holder.member), holder]));
-  return holders.filter((holder, index) => index < FIRST_HOLDERS || firstOf.get(clientOf(holder.member)) === holder);
+  const [endsFirst] = holders.toSorted((one, other) => one.until - other.until);
+  const named = new Set([...holders.slice(0, FIRST_HOLDERS), ...firstOf.values(), holders.at(-1), endsFirst]);
+  return holders.filter((holder) => named.has(holder));
 }
 
 /**
@@ -95,7 +82,7 @@ function describeWaits(
     [...lock.holders, ...waiters.filter(({ isCandidate }) => isCandidate)].some(
       (each) => !isReported(each) && !hasAllWaits(reportOf(clientOf(each.member))),
     );
-  const since = Math.min(...[...reported, ...others].map((each) => each.since));
+  const since = Math.min(...waiters.filter(({ isCandidate }) => !isCandidate).map((each) => each.since));
   const processes = new Map(waiters.map(({ host, pid }) => [`${host} ${pid}`, { host, pid }]));
   return {
     waiting,
@@ -106,7 +93,7 @@ function describeWaits(
   };
 }
 
-export function toHolder({ remainingMs, ...holding }: LockHolding, before?: Holder): Holder {
+function toHolder({ remainingMs, ...holding }: LockHolding, before?: Holder): Holder {
   const until = ignoreJitter(Date.now() + remainingMs, before?.until);
   return { ...holding, until, lease: Math.max(before?.lease ?? 0, remainingMs) };
 }

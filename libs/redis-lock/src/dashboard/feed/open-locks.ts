@@ -2,15 +2,16 @@ import type { LockClient } from '../../client/lock-client.js';
 import { toLockDetails, type LockDetails } from '../../client/inspecting/lock-details.js';
 import { describeFreeKey } from '../../store/lock-store.js';
 import type { LockEvent, LockRow, OpenLock } from '../frames.js';
-import type { Waits } from '../reporting/messages.js';
-import { toHolder, toWaiters } from './lock-rows.js';
+import { toHolders } from './lock-rows.js';
+import { toWaiters, type WaitsByProcess } from './waiters.js';
 
 export interface OpenLocksDeps {
   readonly client: LockClient;
   readonly rowOf: (lock: LockDetails, before: LockRow | undefined) => LockRow;
   readonly eventsOf: (key: string) => readonly LockEvent[];
-  /** The callers that wait for a key, by process, as far as it's reported. */
-  readonly waitsOf: (key: string) => ReadonlyMap<string, Waits> | undefined;
+  readonly waitsOf: (key: string) => WaitsByProcess;
+  /** Passes a read on to the list, so that both show the same. Returns the lock's row, if it's listed. */
+  readonly updateList: (lock: LockDetails) => LockRow | undefined;
 }
 
 /** Tracks the locks whose details a page shows, and refreshes one of them at a time. */
@@ -50,19 +51,19 @@ export class OpenLocks {
     this.viewers.set(next, count);
     const lock = await this.deps.client.inspect(next).catch(() => undefined);
     const before = this.byKey.get(next);
-    const open = lock ? this.toOpenLock(lock, before) : { ...(before ?? this.blankLock(next)), isStale: true };
-    if (this.viewers.has(next)) this.byKey.set(next, open);
+    if (!this.viewers.has(next)) return;
+    if (lock) this.byKey.set(next, this.toOpenLock(lock, before, this.deps.updateList(lock)));
+    else this.byKey.set(next, { ...(before ?? this.blankLock(next)), isStale: true });
   }
 
   private blankLock(key: string): OpenLock {
-    return this.toOpenLock(toLockDetails(describeFreeKey(key)), undefined);
+    return this.toOpenLock(toLockDetails(describeFreeKey(key)));
   }
 
-  private toOpenLock(lock: LockDetails, before: OpenLock | undefined): OpenLock {
-    const earlier = new Map(before?.holders.map((holder) => [holder.member, holder]));
+  private toOpenLock(lock: LockDetails, before?: OpenLock, listed?: LockRow): OpenLock {
     return {
-      ...this.deps.rowOf(lock, before),
-      holders: lock.holders.map((holder) => toHolder(holder, earlier.get(holder.member))),
+      ...(listed ?? this.deps.rowOf(lock, before)),
+      holders: toHolders(lock, [...(before?.holders ?? []), ...(listed?.holders ?? [])]),
       waiters: toWaiters(lock, this.deps.waitsOf(lock.key)),
       events: [],
     };

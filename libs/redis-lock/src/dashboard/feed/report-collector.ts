@@ -194,6 +194,7 @@ function isValidReport(report: Report): boolean {
       mergeHotKeys(report.hotKeys),
     ]);
     sumByTemplate(report.points);
+    if (!report.waits.every(({ shares = [] }) => shares.every(({ since }) => typeof since === 'number'))) return false;
     if (!report.tasks.every(({ key }) => key.startsWith(TASK_PREFIX))) return false;
     return Object.values(report.events).every((events) => events.every(({ at }) => typeof at === 'number'));
   } catch {

@@ -60,6 +60,8 @@ export interface ObservedCaller {
   readonly waitedMs: number | undefined;
   /** Whether the caller is a candidate in an election, which waits for as long as there is a leader. */
   readonly isCandidate?: boolean;
+  /** How many permits it waits for; undefined for a plain lock. */
+  readonly permits?: number | undefined;
 }
 
 /** Counts the lock activity of a client, and reports it to the telemetry. */

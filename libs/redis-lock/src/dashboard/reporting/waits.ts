@@ -1,0 +1,19 @@
+import type { ObservedCaller } from '../../engine/observing/monitor.js';
+import { MAX_WAITS, type Callers, type Waits } from './messages.js';
+
+/** The keys that the callers of a process wait for, those with the most of them first. */
+export function toWaits(all: Iterable<ObservedCaller>): Waits[] {
+  const waiting = Iterator.from(all).filter(({ waitedMs }) => waitedMs !== undefined);
+  const waits = [...Map.groupBy(waiting, ({ key }) => key)].map(([key, callers]): Waits => {
+    const byPermits = Map.groupBy(callers, ({ permits }) => permits);
+    const shares = [...byPermits].map(([permits, group]) => ({ ...sumUp(group), permits }));
+    return { key, ...sumUp(callers), ...(!byPermits.has(undefined) && { shares }) };
+  });
+  return waits.sort((one, other) => other.callers - one.callers).slice(0, MAX_WAITS);
+}
+
+function sumUp(waiting: readonly ObservedCaller[]): Callers {
+  const callers = waiting.filter(({ isCandidate }) => !isCandidate);
+  const longestMs = callers.reduce((longest, { waitedMs = 0 }) => Math.max(longest, waitedMs), 0);
+  return { callers: callers.length, since: Math.round(Date.now() - longestMs) };
+}
