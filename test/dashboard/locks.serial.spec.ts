@@ -66,6 +66,8 @@ describeWithRedis('The list of locks', () => {
         ['cart:<>:checkout', ['cart:7:checkout']],
         ['batch', ['order:8', 'report']],
         ['5150', ['order:8']],
+        ['web-2:411', ['cart:7:checkout', 'order:7']],
+        ['batch-1:5150', ['order:8']],
         ['web-2 (pid 411)', ['cart:7:checkout', 'order:7']],
         [' report ', ['report']],
       ];
@@ -81,6 +83,25 @@ describeWithRedis('The list of locks', () => {
       expect(await textOf(page.locator('.nothing', { hasText: 'No ' }))).toBe('No lock matches the filter.');
       await filter.press('Escape');
       await untilCount(keys, 4);
+    });
+
+    test('puts an exact match of the filter first, and opens it with Enter', async () => {
+      const { url } = await fixture.server({ imports: [dashboard()] });
+      await Promise.all(
+        Array.from({ length: 300 }, async (_, n) => lockOnHost(fixture, `order:${n + 1}`, { heldMs: n * 1_000 })),
+      );
+      const page = await openLocks(browser, `${url}/locks`);
+      await page.getByRole('heading', { name: '300 locks held' }).waitFor();
+      const filter = page.getByRole('searchbox');
+      await filter.fill('order');
+      await filter.press('Enter');
+      await filter.fill('order:1');
+      await page.getByText('111 of 300').waitFor();
+      expect(await textOf(page.getByRole('rowheader').getByRole('link').first())).toBe('order:1');
+      await filter.press('Enter');
+      await page.getByRole('heading', { level: 1, name: 'order:1', exact: true }).waitFor();
+      await page.goBack();
+      await page.getByText('111 of 300').waitFor();
     });
 
     test('finds a lock by its exact key, although it is not among those listed', async () => {
@@ -101,6 +122,9 @@ describeWithRedis('The list of locks', () => {
       await page.getByText('No listed lock matches the filter').waitFor();
       // Behind a load balancer, a new stream would reach a server that has yet to scan.
       expect(requested.filter((query) => /stream|order/.test(query))).toEqual([]);
+      await page.getByRole('searchbox').fill(unlisted);
+      await page.keyboard.press('Enter');
+      await page.getByRole('heading', { level: 1, name: unlisted }).waitFor();
     });
 
     test.each([

@@ -55,6 +55,17 @@ describeWithRedis('An operator on call', () => {
       expect(await alert.count()).toBe(0);
     });
 
+    test('finds the task with exactly the typed name before a failing one, and opens it with Enter', async () => {
+      const { url, locks } = await start();
+      await locks.runTask(dailyTask(fixture, locks, 'voices').name);
+      const page = await openLocks(browser, `${url}#/tasks`);
+      await page.getByRole('searchbox').fill('voices');
+      await page.getByText('2 of 3').waitFor();
+      expect(await page.getByRole('rowheader').getByRole('link').allInnerTexts()).toEqual(['voices', 'invoices']);
+      await page.keyboard.press('Enter');
+      await page.getByRole('heading', { level: 1, name: 'scheduler:voices' }).waitFor();
+    });
+
     test('pauses a task for the night, and resumes it', async () => {
       const { url, locks } = await start();
       const page = await openLocks(browser, `${url}#/tasks`, { viewport: PHONE });

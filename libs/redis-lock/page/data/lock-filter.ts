@@ -4,8 +4,8 @@ import { fitsTemplate } from '../../src/dashboard/templates.js';
 type Process = LockRow['waitingProcesses'][number];
 
 /**
- * The rows that match a filter. A process's ID and displayed name must match as a whole, or `id` or a short number
- * would find every lock.
+ * The rows that match a filter. A process's ID and its names, on the page and on the command line, must match as a
+ * whole, or `id` or a short number would find every lock.
  */
 export function filterLocks(
   rows: readonly LockRow[],
@@ -18,7 +18,7 @@ export function filterLocks(
   const isWanted = (process: Process): boolean =>
     contains(process.host) ||
     process.pid?.toString() === wanted.replace(/^pid /, '') ||
-    nameOf(process).toLowerCase() === wanted;
+    [nameOf(process), `${process.host}:${process.pid}`].some((name) => name.toLowerCase() === wanted);
   return rows.filter(
     ({ key, template, holders, waitingProcesses }) =>
       contains(key) ||

@@ -2,6 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { LockRow } from '../../src/dashboard/frames.js';
+import { findLock } from '../data/actions.js';
 import { filterLocks } from '../data/lock-filter.js';
 import { heldFor, waitedFor } from '../data/long-waits.js';
 import { keyToLookUp } from '../data/route.js';
@@ -24,16 +25,17 @@ let rowLimit = PAGE_SIZE;
 let order: readonly string[] = [];
 let pointedAt = -Infinity;
 
-/** The list of locks, those with the most waiting callers first. */
+/** The list of locks: an exact match of the filter, then those with the most waiting callers. */
 export function locksView(ui: Ui): TemplateResult {
   const { state, now } = ui;
   const known = knownLocks(ui);
   const found = filterLocks(known, ui.route.filter, processName);
-  const rows = inOrder(found, now).slice(0, Math.min(rowLimit, order.length + ROWS_PER_FRAME));
+  const rows = inOrder(found, keyToLookUp(ui.route), now).slice(0, Math.min(rowLimit, order.length + ROWS_PER_FRAME));
   if (rows.length < Math.min(rowLimit, found.length)) requestAnimationFrame(ui.redraw);
   order = rows.map(({ key }) => key);
   return html`
-    ${summary(ui)} ${taskAlerts(state)} ${filterBox(ui, text.filter, found.length, known.length)}
+    ${summary(ui)} ${taskAlerts(state)}
+    ${filterBox(ui, { label: text.filter, found: found.length, all: known.length, findExact: async () => findExact(ui) })}
     <table
       class="locks ${state.listing === 'failed' ? 'stale' : ''}"
       role="table"
@@ -69,6 +71,13 @@ function knownLocks({ state: { locks }, lookup, route }: Ui): readonly LockRow[]
   return found && !locks.has(found.key) ? [found, ...locks.values()] : [...locks.values()];
 }
 
+/** Enter may come before the look-up of a lock that the list lacks, so this asks by itself. */
+async function findExact({ state, route }: Ui): Promise<string | undefined> {
+  const key = keyToLookUp(route);
+  if (key === undefined || state.locks.has(key)) return key;
+  return (await findLock(key).catch(() => null))?.key;
+}
+
 function whyEmpty({ state, lookup, route }: Ui): string {
   const key = keyToLookUp(route);
   if (state.more && key !== undefined && lookup.get(key) === undefined) return text.findingLocks;
@@ -81,11 +90,11 @@ function showMore(ui: Ui): void {
   ui.redraw();
 }
 
-function inOrder(rows: readonly LockRow[], now: number): readonly LockRow[] {
+function inOrder(rows: readonly LockRow[], exactKey: string | undefined, now: number): readonly LockRow[] {
   const places = new Map(
     performance.now() - pointedAt < FREEZE_ORDER_MS ? order.map((key, place) => [key, place]) : [],
   );
-  const place = ({ key }: LockRow) => places.get(key) ?? places.size;
+  const place = ({ key }: LockRow) => (key === exactKey ? -1 : (places.get(key) ?? places.size));
   return rows.toSorted(
     (a, b) =>
       place(a) - place(b) ||

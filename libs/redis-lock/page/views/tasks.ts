@@ -23,10 +23,13 @@ export function tasksView(ui: Ui): TemplateResult {
   if (tasks.size === 0) {
     return html`${heading}${noRecords}${placeholder(areTasksLoading ? text.findingTasks : text.noTasks)}`;
   }
-  const wanted = ui.route.filter.trim().toLowerCase();
-  const found = byUrgency([...tasks.values()].filter((row) => nameOf(row).toLowerCase().includes(wanted)));
-  return html`${heading} ${noRecords} ${filterBox(ui, text.filterTasks, found.length, tasks.size)}
-  ${taskTable(found.slice(0, rowLimit), ui)} ${found.length === 0 ? placeholder(text.noTaskMatch) : nothing}
+  const wanted = ui.route.filter.trim();
+  const matches = [...tasks.values()].filter((row) => nameOf(row).toLowerCase().includes(wanted.toLowerCase()));
+  const exact = matches.find((row) => nameOf(row) === wanted);
+  const found = byUrgency(matches).toSorted((a, b) => Number(b === exact) - Number(a === exact));
+  const filtered = { label: text.filterTasks, found: found.length, all: tasks.size, findExact: () => exact?.key };
+  return html`${heading} ${noRecords} ${filterBox(ui, filtered)} ${taskTable(found.slice(0, rowLimit), ui)}
+  ${found.length === 0 ? placeholder(text.noTaskMatch) : nothing}
   ${found.length > rowLimit ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
   ${setup.taskActions ? nothing : html`<p class="muted hint">${text.tasksReadOnly}</p>`}`;
 }
