@@ -3,6 +3,7 @@ import type { Page } from 'playwright-core';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { dailyTask } from '../support/daily-task.js';
 import { describeWithRedisServer } from '../support/redis.js';
+import { deferred } from '../support/wait-for.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { openLocks, rowOf, textOf } from './support/locks-page.js';
@@ -80,6 +81,40 @@ describeWithRedisServer('While Redis is down, the dashboard page', () => {
       await page.getByRole('dialog').getByRole('button', { name }).click();
       expect(await textOf(page.locator('dialog .problem', { hasText: /./ }))).toMatch(/^没有成功：连不上 Redis/);
       expect(await browser.takeProblems()).toEqual([expect.stringContaining('status of 424')]);
+    });
+
+    test('greys out the tasks and the activity, and claims neither a running time nor a next tick', async () => {
+      const { redis, locks, url } = await start();
+      const [report, end] = [dailyTask(fixture, locks, 'report'), deferred()];
+      await locks.pauseTask(dailyTask(fixture, locks, 'cleanup').name);
+      report.work = async () => end.promise;
+      const run = locks.runTask('report');
+      const open = async (hash: string): Promise<Page> => openLocks(browser, url + hash);
+      const pages = [await open('#/tasks'), await open('#/lock/scheduler%3Areport')];
+      const [list, activity] = [await open(''), await open('#/activity')];
+      const untilCurrent = async (): Promise<void> => {
+        for (const page of pages)
+          await page.locator('.tasks:not(.stale)', { hasText: /in 1\dh.*Running for/s }).waitFor();
+        await list.locator('.alerts:not(.stale)').waitFor();
+        await activity.locator(':not(.stale) > .plots').waitFor();
+      };
+      await untilCurrent();
+
+      redis.pause();
+      try {
+        for (const page of pages) {
+          const row = page.locator('.tasks.stale').getByRole('row').filter({ hasText: 'report' });
+          expect(await textOf(row)).toMatch(/ Unknown [\d:]+ · Running when last seen /);
+        }
+        await pages[0]?.getByText('The page can’t read the tasks right now.').waitFor();
+        await list.locator('.alerts.stale').waitFor();
+        await activity.locator('.stale > .plots').waitFor();
+      } finally {
+        redis.resume();
+      }
+      await untilCurrent();
+      end.resolve();
+      await run;
     });
 
     test('stops showing stale data as current, in every view, until Redis is back', async () => {

@@ -16,7 +16,8 @@ const REDRAW_DELAY_MS = 250;
 const state = new PageState();
 const lookup = new KeyLookup(findLock);
 let route = readRoute(location.hash);
-let now = 0;
+/** The time of the last drawing, and of the last one with a current list of locks. */
+let [drawnAt, listedAt] = [0, 0];
 let redrawTimer: ReturnType<typeof setTimeout> | undefined;
 
 const connection = new Connection((frame) => {
@@ -30,8 +31,9 @@ function draw(): void {
   redrawTimer = undefined;
   const focused = document.activeElement;
   // Ages stop advancing while the data may be stale.
-  const isStale = !connection.isLive || (route.view === 'locks' && state.listing === 'failed');
-  if (!isStale || now === 0) now = Math.floor(state.now / 1_000) * 1_000;
+  if (connection.isLive || drawnAt === 0) drawnAt = Math.floor(state.now / 1_000) * 1_000;
+  if (state.listing !== 'failed' || listedAt === 0) listedAt = drawnAt;
+  const now = route.view === 'locks' ? listedAt : drawnAt;
   const ui = { state, connection, lookup, route, now, filterBy, redraw: draw };
   render(app(ui), document.body);
   document.title = title(ui);

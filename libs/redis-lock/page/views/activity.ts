@@ -13,7 +13,7 @@ import type { Ui } from './ui.js';
 let template = '';
 
 /** The lock activity of the last minutes. */
-export function activityView({ state: { activity, processes }, redraw }: Ui): TemplateResult {
+export function activityView({ state: { activity, processes, problems }, redraw }: Ui): TemplateResult {
   const heading = html`<h1>${text.views.activity}</h1>`;
   if (!activity) return html`${heading}${placeholder(text.loading)}`;
   const hasReports = processes.some(({ since }) => since !== undefined);
@@ -21,6 +21,8 @@ export function activityView({ state: { activity, processes }, redraw }: Ui): Te
   const names = activity.templates.map((row) => row.template);
   // The selected template stays in the list while it has no activity.
   if (template !== '' && !names.includes(template)) names.push(template);
+  // Without Redis, no other process can report.
+  const isStale = problems.some(({ unread, reason }) => unread && reason === 'unreachable');
   const choose = ({ target }: Event) => {
     template = (target as HTMLSelectElement).value;
     redraw();
@@ -36,7 +38,9 @@ export function activityView({ state: { activity, processes }, redraw }: Ui): Te
         </select>
       </label>
     </div>
-    ${plots(activity)} ${templates(activity.templates)} ${hotKeys(activity.hotKeys)}
+    <div class=${isStale ? 'stale' : ''}>
+      ${plots(activity)} ${templates(activity.templates)} ${hotKeys(activity.hotKeys)}
+    </div>
   `;
 }
 

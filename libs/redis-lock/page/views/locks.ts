@@ -34,7 +34,7 @@ export function locksView(ui: Ui): TemplateResult {
   if (rows.length < Math.min(rowLimit, found.length)) requestAnimationFrame(ui.redraw);
   order = rows.map(({ key }) => key);
   return html`
-    ${summary(ui)} ${taskAlerts(state)}
+    ${summary(ui)} ${taskAlerts(ui)}
     ${filterBox(ui, { label: text.filter, found: found.length, all: known.length, findExact: async () => findExact(ui) })}
     <table
       class="locks ${state.listing === 'failed' ? 'stale' : ''}"

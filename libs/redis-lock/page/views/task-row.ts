@@ -11,16 +11,18 @@ import { openDialog, outcomeFor } from './dialog.js';
 import { actorName, untrusted, processName } from './labels-and-links.js';
 import { cell } from './table.js';
 import { pauseConfirmation, resumeConfirmation, runConfirmation } from './task-dialogs.js';
-import type { Ui } from './ui.js';
+import { knowsTasks, type Ui } from './ui.js';
 
 type Pause = NonNullable<TaskRow['pause']>;
 type Content = TemplateResult | typeof nothing;
+/** Undefined while the tasks can't be read, since a run may have ended and ticks may have passed. */
+type Now = number | undefined;
 
 const CONFIRMATIONS = { run: runConfirmation, pause: pauseConfirmation, resume: resumeConfirmation };
 
 /** A row of the list of tasks. */
 export function taskRow(row: TaskRow, ui: Ui): TemplateResult {
-  const { now } = ui;
+  const now = knowsTasks(ui) ? ui.now : undefined;
   return html`<tr role="row" class=${isFailing(row) ? 'trouble' : isNotable(row) ? 'paused' : ''}>
     <th scope="row" role="rowheader">
       <a class="key" href=${hrefOfLock(row.key)}>${untrusted(nameOf(row))}</a>
@@ -57,25 +59,26 @@ function buttons(row: TaskRow, { state, redraw }: Ui): TemplateResult {
     <p class="outcome" role="status">${outcomeFor('task', name)}</p>`;
 }
 
-function next({ pause, resumed, retry, nextTick, health }: TaskRow, now: number): Content {
+function next({ pause, resumed, retry, nextTick, health }: TaskRow, now: Now): Content {
   if (pause) return html`<strong>${pausedText(pause)}</strong>${note(pausedBy(pause))}`;
   if (health.overdueSince)
     return html`⚠ ${text.wasDue(time(health.overdueSince))}${note(text.notTaken)}${note(text.ifOff)}`;
   if (health.isStopped) return html`<strong>${text.stopped}</strong>`;
   if (nextTick === undefined && !retry && !resumed) return nothing;
+  if (now === undefined) return html`${text.unknown}`;
   return html`${nextTick && time(nextTick)}${nextTick && nextTick > now ? note(text.inTime(age(nextTick - now))) : nothing}
   ${retry && note(text.retryAt(retry.attempt, time(retry.at)))}
   ${resumed && note(text.resumedBy(actorName(resumed.by), time(resumed.at)))}`;
 }
 
 /** An earlier failure is shown too, while it's why the task is flagged. */
-function lastRun({ runs: [last], health: { failure, overrunSince } }: TaskRow, now: number): Content {
+function lastRun({ runs: [last], health: { failure, overrunSince } }: TaskRow, now: Now): Content {
   if (!last) return nothing;
   return html`${runOf(last, now)}${overrunSince && html`<p>⚠ ${text.overrun(time(overrunSince))}</p>`}
   ${failure && failure.at !== last.at ? runOf(failure, now) : nothing}`;
 }
 
-function runOf(run: RecordedRun, now: number): TemplateResult {
+function runOf(run: RecordedRun, now: Now): TemplateResult {
   const { at, by, tick } = run;
   // The tick is shown only if it differs from the run's start.
   const isLate = tick !== undefined && (by !== undefined || at - tick >= 1_000);
@@ -87,10 +90,10 @@ function runOf(run: RecordedRun, now: number): TemplateResult {
   return html`${time(at)} · ${resultText(run, now)} ${errorOf(run)} ${note(facts.filter(Boolean).join(' · '))}`;
 }
 
-function success(row: TaskRow, now: number): Content {
+function success(row: TaskRow, now: Now): Content {
   const { lastSuccess, missed } = row;
   if (!lastSuccess && !missed) return nothing;
-  return html`${lastSuccess ? html`${time(lastSuccess)}${note(text.ago(age(now - lastSuccess)))}` : nothing}
+  return html`${lastSuccess ? html`${time(lastSuccess)}${now === undefined ? nothing : note(text.ago(age(now - lastSuccess)))}` : nothing}
   ${missed && (row.health.missed ? html`<p>${missedText(missed)}</p>` : note(missedText(missed)))}`;
 }
 
@@ -119,17 +122,18 @@ function earlier(row: TaskRow, isOpen: boolean): Content {
 }
 
 /** How a run has ended, or for how long it has been going on. */
-export function resultText(run: RecordedRun, now: number): string {
+export function resultText(run: RecordedRun, now: Now): string {
   const { attempt = 1, exhausted } = run;
   return [outcome(run, now), attempt > 1 && text.attempt(attempt), exhausted && text.exhausted]
     .filter(Boolean)
     .join(' · ');
 }
 
-function outcome({ at, ms, failed, abandoned }: RecordedRun, now: number): string {
+function outcome({ at, ms, failed, abandoned }: RecordedRun, now: Now): string {
   if (abandoned) return `⚠ ${text.abandoned}`;
   if (failed) return `⚠ ${text.failed(ms ?? 0)}`;
-  return ms === undefined ? text.running(age(now - at)) : text.ran(ms);
+  if (ms !== undefined) return text.ran(ms);
+  return now === undefined ? text.wasRunning : text.running(age(now - at));
 }
 
 export const errorOf = ({ error }: RecordedRun): Content =>

@@ -7,7 +7,7 @@ import { filterBox } from './filter-box.js';
 import { placeholder } from './labels-and-links.js';
 import { table, type Column } from './table.js';
 import { taskRow } from './task-row.js';
-import type { Ui } from './ui.js';
+import { knowsTasks, type Ui } from './ui.js';
 
 /** Limits the rows, so that the browser stays fast however many tasks there are. */
 const PAGE_SIZE = 100;
@@ -19,16 +19,19 @@ export function tasksView(ui: Ui): TemplateResult {
   const { setup, tasks, areTasksLoading } = ui.state;
   const heading = html`<h1 id="tasks">${text.scheduledTasks}</h1>`;
   if (!setup) return html`${heading}${placeholder(text.loading)}`;
-  const noRecords = setup.keepsTaskRecords ? nothing : html`<p class="muted">${text.noRecords}</p>`;
+  const notes = [!setup.keepsTaskRecords && text.noRecords, !knowsTasks(ui) && text.unknownTasks]
+    .filter(Boolean)
+    .map((words) => html`<p class="muted">${words}</p>`);
   if (tasks.size === 0) {
-    return html`${heading}${noRecords}${placeholder(areTasksLoading ? text.findingTasks : text.noTasks)}`;
+    const why = areTasksLoading ? text.findingTasks : text.noTasks;
+    return html`${heading}${notes}${knowsTasks(ui) ? placeholder(why) : nothing}`;
   }
   const wanted = ui.route.filter.trim();
   const matches = [...tasks.values()].filter((row) => nameOf(row).toLowerCase().includes(wanted.toLowerCase()));
   const exact = matches.find((row) => nameOf(row) === wanted);
   const found = byUrgency(matches).toSorted((a, b) => Number(b === exact) - Number(a === exact));
   const filtered = { label: text.filterTasks, found: found.length, all: tasks.size, findExact: () => exact?.key };
-  return html`${heading} ${noRecords} ${filterBox(ui, filtered)} ${taskTable(found.slice(0, rowLimit), ui)}
+  return html`${heading} ${notes} ${filterBox(ui, filtered)} ${taskTable(found.slice(0, rowLimit), ui)}
   ${found.length === 0 ? placeholder(text.noTaskMatch) : nothing}
   ${found.length > rowLimit ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
   ${setup.taskActions ? nothing : html`<p class="muted hint">${text.tasksReadOnly}</p>`}`;
@@ -43,7 +46,7 @@ export function taskTable(rows: readonly TaskRow[], ui: Ui): TemplateResult {
     (row) => taskRow(row, ui),
   );
   return table(
-    'tasks stacked',
+    `tasks stacked ${knowsTasks(ui) ? '' : 'stale'}`,
     'tasks',
     columns.map((heading): Column => [heading]),
     lines,

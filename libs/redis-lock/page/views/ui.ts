@@ -16,6 +16,11 @@ export interface Ui {
   readonly redraw: () => void;
 }
 
+/** Whether the page can read the tasks. If it can't read the locks, the server reports only that problem. */
+export function knowsTasks({ state, connection }: Ui): boolean {
+  return connection.isLive && !state.problems.some(({ unread }) => unread !== undefined);
+}
+
 /** Whether the page has an up-to-date list of all locks, so that a lock that isn't in it is free. */
 export function knowsLocks({ state, connection }: Ui): boolean {
   return connection.isLive && state.listing === 'complete';
