@@ -303,6 +303,27 @@ describeWithRedisServer('The tasks command', () => {
       );
     });
 
+    test.each(['pause', 'resume'])('%s leaves a pause that was made during the prompt', async (action) => {
+      const { locks, status } = await node();
+      const terminal = Terminal.run(['tasks', action, 'report', ...redis()]);
+      fixture.closeLater(() => terminal.kill());
+      await terminal.shows(/\[y\/N\]/);
+      const { pause } = await locks.pauseTask('report', { by: 'eve' });
+      terminal.type('y\n');
+      expect([await terminal.exit(), (await status())?.pause]).toEqual([1, pause]);
+      expect(terminal.shown).toContain('in the meantime, report was paused until it is resumed (by eve at ');
+    });
+
+    test('pause changes the end of a pause that it has shown', async () => {
+      const { locks, status } = await node();
+      await locks.pauseTask('report', { by: 'eve', until: '1h' });
+      const terminal = Terminal.run(['tasks', 'pause', 'report', '--by', 'ann', ...redis()]);
+      fixture.closeLater(() => terminal.kill());
+      await terminal.shows(/by eve[^]*\[y\/N\]/);
+      terminal.type('y\n');
+      expect([await terminal.exit(), (await status())?.pause]).toMatchObject([0, { by: 'ann', until: undefined }]);
+    });
+
     test.each([
       ['y', 0, true],
       ['n', 1, false],

@@ -1,5 +1,6 @@
 import { expect, jest, test } from '@jest/globals';
 import type { Page } from 'playwright-core';
+import { coreOf } from '../../libs/redis-lock/src/client/core-of.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { dailyTask } from '../support/daily-task.js';
 import { describeWithRedisServer } from '../support/redis.js';
@@ -7,6 +8,8 @@ import { deferred } from '../support/wait-for.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { openLocks, rowOf, textOf } from './support/locks-page.js';
+
+type Actions = Record<'forceRelease' | 'pause', (...args: unknown[]) => Promise<unknown>>;
 
 /** What the page can say only while it can read Redis. */
 const CLAIMS = /\d+ locks? held|No long waits|Nobody|0 of 0|Held by|The queue is empty/;
@@ -42,7 +45,7 @@ describeWithRedisServer('While Redis is down, the dashboard page', () => {
 
     test.each([
       ['lock', '#/lock/order%3A7', 'Release the lock', 'forceRelease'],
-      ['task', '#/tasks', 'Pause', 'pauseTask'],
+      ['task', '#/tasks', 'Pause', 'pause'],
     ] as const)('says that the outcome of an action on a %s is unknown', async (kind, hash, name, method) => {
       const { redis, locks, url } = await start();
       await locks.acquire('order:7', { ttl: '10m' });
@@ -50,8 +53,9 @@ describeWithRedisServer('While Redis is down, the dashboard page', () => {
       const page = await openLocks(browser, url + hash);
       await page.getByRole('button', { name }).click();
       // Redis stops responding once the action has begun.
-      const act = locks[method].bind(locks) as (...args: unknown[]) => Promise<never>;
-      jest.spyOn(locks, method).mockImplementation(async (...args: unknown[]) => {
+      const target = (kind === 'lock' ? locks : coreOf(locks as never).taskControl) as unknown as Actions;
+      const act = target[method].bind(target);
+      jest.spyOn(target, method).mockImplementation(async (...args: unknown[]) => {
         redis.pause();
         return act(...args);
       });

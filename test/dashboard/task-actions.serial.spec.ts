@@ -95,6 +95,21 @@ describeWithRedis('An operator on call', () => {
       expect(await pause()).toBeUndefined();
     });
 
+    test.each(['Pause', 'Resume'])('cannot %s over a pause that was made while the dialog was open', async (action) => {
+      const { url, locks } = await start();
+      if (action === 'Resume') await locks.pauseTask('cleanup', { by: 'bob', until: '1h' });
+      const page = await openLocks(browser, `${url}#/tasks`);
+      await page.getByRole('button', { name: `${action} cleanup` }).click();
+      if (action === 'Pause') await page.getByRole('combobox', { name: 'Duration' }).selectOption('1 hour');
+      const { pause } = await locks.pauseTask('cleanup', { by: 'eve' });
+      await page.getByRole('button', { name: `${action} the task` }).click();
+      const row = rowOf(page, 'cleanup').filter({ hasText: 'by eve' });
+      expect(await textOf(row.locator('.outcome'))).toBe(
+        'Nothing has changed: eve has paused the task in the meantime.',
+      );
+      expect((await locks.listTasks()).find(({ name }) => name === 'cleanup')?.pause).toEqual(pause);
+    });
+
     test('is no longer told of an action once somebody else has undone or repeated it', async () => {
       const { url, locks } = await start();
       const page = await openLocks(browser, `${url}#/tasks`);

@@ -154,6 +154,20 @@ describeWithRedis('Tasks in the dashboard', () => {
     },
   );
 
+  test('are paused by only one of the operators who confirm at the same time', async () => {
+    const server = await node({ taskActions: true });
+    await server.locks.runTask(dailyTask(fixture, server.locks, 'report').name);
+    const pause = async (until: string): Promise<unknown> =>
+      (await server.post('/locks', { action: 'pause', task: 'report', until, seen: null }, SAME_ORIGIN)).json;
+    const responses = await Promise.all(['1h', '4h', '8h'].map(pause));
+    const refused = { otherPause: (await server.locks.listTasks())[0]?.pause };
+    expect(responses.toSorted((a, b) => JSON.stringify(a).length - JSON.stringify(b).length)).toEqual([
+      {},
+      refused,
+      refused,
+    ]);
+  });
+
   test('"taskActions" allows no forced release', async () => {
     const server = await node({ taskActions: true });
     await fixture.lockElsewhere('order:7');
@@ -166,6 +180,7 @@ describeWithRedis('Tasks in the dashboard', () => {
     [{ action: 'run', tick: 'yesterday' }, /"tick"/],
     [{ action: 'run', tick: 8e12 }, /tick/],
     [{ action: 'pause', until: 5 }, /"until"/],
+    [{ action: 'pause', seen: 5 }, /"seen"/],
     [{ action: 'pause', until: 'tonight' }, /until/],
     [{ action: 'pause', task: 'reprot' }, /reprot/],
   ])('%j is refused and changes nothing', async (body, says) => {

@@ -29,15 +29,15 @@ export function untilNextRun(key: string): Outdating {
   };
 }
 
-/** Until a task's pause changes in any other way than once, to what the action has asked for. */
-export function untilPauseChanges(key: string, shouldPause: boolean): Outdating {
+/** Until a task's pause changes in any other way than once, to the state in which the action has left it. */
+export function untilPauseChanges(key: string, endsPaused: () => boolean): Outdating {
   const pauseIn = ({ tasks }: PageState): string => JSON.stringify([tasks.get(key)?.pause, tasks.get(key)?.resumed]);
   return (before) => {
     const seen = new Set([pauseIn(before)]);
     return (state) => {
       const changes = seen.add(pauseIn(state)).size - 1;
       const isPaused = state.tasks.get(key)?.pause !== undefined;
-      return changes > 1 || (changes === 1 && isPaused !== shouldPause);
+      return changes > 1 || (changes === 1 && isPaused !== endsPaused());
     };
   };
 }

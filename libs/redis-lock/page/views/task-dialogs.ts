@@ -6,7 +6,7 @@ import { nameOf } from '../data/tasks.js';
 import { roughly, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import type { Confirmation } from './dialog.js';
-import { processName } from './labels-and-links.js';
+import { actorName, processName } from './labels-and-links.js';
 
 const PAUSE_HOURS = [1, 4, 8, 12, 24, 72, 168];
 
@@ -36,36 +36,29 @@ export function runConfirmation(row: TaskRow): Confirmation {
 }
 
 export function pauseConfirmation(row: TaskRow): Confirmation {
-  const { title, consequences, confirm, ...words } = text.pause;
-  const task = nameOf(row);
+  const { length, untilResumed } = text.pause;
   let until: string | undefined;
   const lengths = PAUSE_HOURS.map((hours) => [`${hours}h`, roughly(hours * 3_600_000)] as const);
-  const options = new Map<string | undefined, string>([[undefined, words.untilResumed], ...lengths]);
-  const act = async (signal: AbortSignal): Promise<string> => {
-    await controlTask({ action: 'pause', task, until }, signal);
-    return words.done;
-  };
-  const details = () => choice(words.length, options, until, (chosen) => (until = chosen));
-  return {
-    kind: 'task',
-    name: task,
-    title,
-    details,
-    consequences,
-    confirm,
-    act,
-    lasts: untilPauseChanges(row.key, true),
-  };
+  const options = new Map<string | undefined, string>([[undefined, untilResumed], ...lengths]);
+  const details = () => choice(length, options, until, (chosen) => (until = chosen));
+  return { ...pauseChange('pause', row, () => until), details };
 }
 
-export function resumeConfirmation(row: TaskRow): Confirmation {
-  const { title, consequences, confirm, done } = text.resume;
+export const resumeConfirmation = (row: TaskRow): Confirmation => pauseChange('resume', row);
+
+/** Changes only the pause that the row showed, since somebody else may pause the task while the dialog is open. */
+function pauseChange(action: 'pause' | 'resume', row: TaskRow, until?: () => string | undefined): Confirmation {
+  const { title, consequences, confirm, done } = text[action];
   const task = nameOf(row);
+  let endsPaused = action === 'pause';
   const act = async (signal: AbortSignal): Promise<string> => {
-    await controlTask({ action: 'resume', task }, signal);
-    return done;
+    const { otherPause } = await controlTask({ action, task, until: until?.(), seen: row.pause ?? null }, signal);
+    if (!otherPause) return done;
+    endsPaused = true;
+    return text.pausedMeanwhile(actorName(otherPause.by));
   };
-  return { kind: 'task', name: task, title, consequences, confirm, act, lasts: untilPauseChanges(row.key, false) };
+  const lasts = untilPauseChanges(row.key, () => endsPaused);
+  return { kind: 'task', name: task, title, consequences, confirm, act, lasts };
 }
 
 function choice<Value>(

@@ -1,5 +1,7 @@
 /** The actions that the page can request, and their responses. The page imports this file too; see frames.ts. */
-import type { Problem } from './frames.js';
+import type { Problem, TaskRow } from './frames.js';
+
+type Pause = NonNullable<TaskRow['pause']>;
 
 /** The body of a POST that force-releases a lock. */
 export interface ReleaseRequest {
@@ -22,13 +24,21 @@ export interface ReleaseResponse {
 /** The body of a POST that runs, pauses or resumes the named task. */
 export type TaskRequest =
   | { readonly action: 'run'; readonly task: string; readonly tick?: number | undefined }
-  | { readonly action: 'pause'; readonly task: string; readonly until?: string | undefined }
-  | { readonly action: 'resume'; readonly task: string };
+  | (PauseChange & { readonly action: 'pause'; readonly until?: string | undefined })
+  | (PauseChange & { readonly action: 'resume' });
+
+interface PauseChange {
+  readonly task: string;
+  /** The pause that the page showed, or null for none. If it's given and the task has another, nothing is changed. */
+  readonly seen?: Pause | null | undefined;
+}
 
 /** The response to a {@link TaskRequest}. For a run, it's sent as soon as the run begins. */
 export interface TaskResponse {
   /** Where the run began; absent if the task's lock was taken, and for other actions. */
   readonly started?: { readonly host: string; readonly pid: number };
+  /** The pause that the page hadn't shown, if that's why nothing was changed. */
+  readonly otherPause?: Pause;
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { KEY_HEADER, type ReleaseRequest, type TaskRequest } from '../actions.js';
+import type { TaskRow } from '../frames.js';
 import { parseJson } from '../../shared/parse-json.js';
 
 /** An error that is sent to the page with its status and message. */
@@ -44,7 +45,7 @@ export async function readAction(request: IncomingMessage, parsed: unknown): Pro
     throw new HttpError(415, 'The body must be JSON.');
   }
   const body = (parsed ?? (await readJson(request)) ?? {}) as Readonly<Record<string, unknown>>;
-  const { action, key, member, isWaiter, task, tick, until } = body;
+  const { action, key, member, isWaiter, task, tick, until, seen } = body;
   switch (action) {
     case 'release':
       if (typeof key === 'string' && isOptionalText(member))
@@ -54,10 +55,10 @@ export async function readAction(request: IncomingMessage, parsed: unknown): Pro
       if (typeof task === 'string' && (tick === undefined || typeof tick === 'number')) return { action, task, tick };
       throw new HttpError(400, 'The body must have "task" as a string, and optionally "tick" as a number.');
     case 'pause':
-      if (typeof task === 'string' && isOptionalText(until)) return { action, task, until };
+      if (typeof task === 'string' && isOptionalText(until)) return { action, task, until, seen: readSeen(seen) };
       throw new HttpError(400, 'The body must have "task" and optionally "until", as strings.');
     case 'resume':
-      if (typeof task === 'string') return { action, task };
+      if (typeof task === 'string') return { action, task, seen: readSeen(seen) };
       throw new HttpError(400, 'The body must have "task" as a string.');
     default:
       throw new HttpError(400, 'The body must have "action": "release", "run", "pause" or "resume".');
@@ -76,6 +77,12 @@ export function readKey({ headers }: IncomingMessage): string {
     // It isn't URL-encoded.
   }
   throw new HttpError(400, `The header "${KEY_HEADER}" must have a URL-encoded key.`);
+}
+
+/** Its fields are only compared, so a wrong one can't do more than refuse the action. */
+function readSeen(seen: unknown): TaskRow['pause'] | null {
+  if (seen === undefined || typeof seen === 'object') return seen as TaskRow['pause'] | null;
+  throw new HttpError(400, '"seen" must be a pause or null.');
 }
 
 function isOptionalText(value: unknown): value is string | undefined {
