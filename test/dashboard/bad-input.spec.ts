@@ -28,6 +28,8 @@ describeWithRedis('The dashboard survives', () => {
       { ...empty, hotKeys: [5], tasks: [{ runs: [null], skipped: [] }] },
       { ...empty, events: { a: [null] } },
       { ...empty, events: { a: 5 } },
+      { ...empty, hotKeys: [{ windows: [null] }] },
+      { ...empty, waits: [{ key: 'order:7', shares: 5 }] },
       { ask: 'x', after: 0, keys: [{}] },
     ];
     for (const report of reports) await fixture.redis.publish(channel(), JSON.stringify(report));

@@ -261,6 +261,43 @@ describe('a page', () => {
     expect(page.activity?.hotKeys).toEqual([]);
   });
 
+  test('keeps each wait of a process that has died for 5 minutes after that wait', async () => {
+    await silent().acquire('order:7', { ttl: '1h' });
+    const client = silent();
+    const reporter = new Reporter(client as never);
+    fixture.queue(client, 'order:7', times(2, { wait: 5 }));
+    await fixture.pass(200_000);
+    fixture.queue(client, 'order:7', times(1, { wait: 5 }));
+    const page = await shown();
+    reporter.closed();
+    const waitsAfter = async (ms: number): Promise<number[] | undefined> => {
+      await fixture.pass(ms);
+      return page.activity?.hotKeys.map(({ waits }) => waits);
+    };
+    expect([await waitsAfter(60_000), await waitsAfter(60_000), await waitsAfter(185_000)]).toEqual([[3], [1], []]);
+  });
+
+  test('has the waits of a process of 4.0, whose report has only sums', async () => {
+    await silent().readWrite('catalog').write.acquire({ ttl: '1h' });
+    const [client, since] = [silent(), Date.now()];
+    const reporter = new Reporter(client as never);
+    const report = reporter.report.bind(reporter);
+    const withoutParts = (name: string, value: unknown) => (['shares', 'windows'].includes(name) ? undefined : value);
+    jest
+      .spyOn(reporter, 'report')
+      .mockImplementation((ask) => JSON.parse(JSON.stringify(report(ask), withoutParts)) as never);
+    for (const wait of [5, '1h', '1h'] as const)
+      client
+        .readWrite('catalog')
+        .write.acquire({ wait })
+        .catch(() => 0);
+    await shown();
+    const { page } = open('catalog');
+    await fixture.pass(1_000);
+    expect(page.activity?.hotKeys).toMatchObject([{ key: 'catalog', waits: 1 }]);
+    expect(page.open?.waiters).toMatchObject([{ mode: 'write', callers: 2, since }]);
+  });
+
   test('learns that its lock has never been readable', async () => {
     jest.spyOn(fixture.store.admin, 'describe').mockRejectedValue(new TypeError('It is not a lock'));
     await shown();

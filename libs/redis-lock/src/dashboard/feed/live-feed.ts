@@ -4,7 +4,6 @@ import { isLocked, type LockDetails } from '../../client/inspecting/lock-details
 import type { LockClient } from '../../client/lock-client.js';
 import { runInBackground } from '../../shared/async-context.js';
 import type { Frame, LockRow, Problem } from '../frames.js';
-import { mergeHotKeys } from '../reporting/hot-key-log.js';
 import type { Reporter } from '../reporting/reporter.js';
 import { ActivityTotals } from './activity-totals.js';
 import { ReportCollector } from './report-collector.js';
@@ -191,7 +190,7 @@ export class LiveFeed {
       more: lockPoller.more,
       points: activity.points,
       revision: activity.revision,
-      summary: { templates: activity.templates, hotKeys: mergeHotKeys(reports.flatMap(({ hotKeys }) => hotKeys)) },
+      summary: { templates: activity.templates, hotKeys: collector.hotKeys },
       processes: toProcessRows(lockPoller.processes, reports),
       tasks: mergeTaskRows(tasks.rows, reports),
       areTasksLoading: tasks.isLoading,

@@ -1,5 +1,5 @@
 import type { LockPeers, PeerSubscription } from '../../store/lock-store.js';
-import type { LockEvent } from '../frames.js';
+import type { HotKeyRow, LockEvent } from '../frames.js';
 import {
   BROADCAST_CHANNEL,
   MAX_KEYS,
@@ -12,7 +12,7 @@ import {
   type Waits,
 } from '../reporting/messages.js';
 import { TASK_PREFIX } from '../../client/tasks/data/task-keys.js';
-import { mergeHotKeys } from '../reporting/hot-key-log.js';
+import { mergeHotKeys, recentWaits } from '../reporting/hot-key-log.js';
 import { sumByTemplate } from './activity-totals.js';
 import { toProcessRows } from './process-rows.js';
 import { mergeTaskRows } from './task-rows.js';
@@ -141,6 +141,11 @@ export class ReportCollector {
     return [...this.byProcess.values()].flatMap(({ points }) => points.get(at) ?? []);
   }
 
+  /** The keys that callers have waited for most, including the callers of processes that are gone. */
+  get hotKeys(): HotKeyRow[] {
+    return mergeHotKeys([...this.byProcess.values()].flatMap(({ report }) => report.hotKeys.flatMap(recentWaits)));
+  }
+
   eventsOf(key: string): LockEvent[] {
     const all = [...this.byProcess.values()].flatMap(({ report }) =>
       Object.hasOwn(report.events, key) ? (report.events[key] ?? []) : [],
@@ -191,7 +196,7 @@ function isValidReport(report: Report): boolean {
     JSON.stringify([
       toProcessRows(new Map(), [report]),
       mergeTaskRows(new Map(), [report]),
-      mergeHotKeys(report.hotKeys),
+      mergeHotKeys(report.hotKeys.flatMap(recentWaits)),
     ]);
     sumByTemplate(report.points);
     if (!report.waits.every(({ shares = [] }) => shares.every(({ since }) => typeof since === 'number'))) return false;

@@ -1,6 +1,6 @@
 import { HotKeys } from '../../engine/observing/hot-keys.js';
 import type { HotKeyRow } from '../frames.js';
-import { POINT_MS, POINTS } from './messages.js';
+import { POINT_MS, POINTS, type ReportedHotKey } from './messages.js';
 
 /** Waits are counted in windows of this length, in ms, and forgotten a window at a time. */
 const WINDOW_MS = 15_000;
@@ -23,14 +23,28 @@ export class HotKeyLog {
     window.record(key, ms);
   }
 
-  rows(): HotKeyRow[] {
+  rows(): ReportedHotKey[] {
     this.forgetOld();
-    return mergeHotKeys([...this.windows.values()].flatMap((window) => window.top(Infinity)));
+    const all = [...this.windows].flatMap(([end, window]) => window.top(Infinity).map((row) => ({ ...row, end })));
+    return mergeHotKeys(all).map((sum) => ({
+      ...sum,
+      windows: all.filter(({ key }) => key === sum.key).map(({ end, waits, waitedMs }) => [end, waits, waitedMs]),
+    }));
   }
 
   private forgetOld(): void {
-    for (const end of this.windows.keys()) if (end < Date.now() - POINT_MS * POINTS) this.windows.delete(end);
+    for (const end of this.windows.keys()) if (isOld(end)) this.windows.delete(end);
   }
+}
+
+function isOld(windowEnd: number): boolean {
+  return windowEnd < Date.now() - POINT_MS * POINTS;
+}
+
+/** The waits of a reported key that still fall into the time that the activity covers. */
+export function recentWaits({ windows, ...sum }: ReportedHotKey): HotKeyRow[] {
+  const recent = windows?.filter(([end]) => !isOld(end));
+  return recent?.map(([, waits, waitedMs]) => ({ key: sum.key, waits, waitedMs })) ?? [sum];
 }
 
 /** Adds up the rows of each key, and returns the keys with the longest total waits. */
