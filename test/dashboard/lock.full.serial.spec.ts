@@ -142,6 +142,41 @@ describeWithRedis('The page of one lock', () => {
       expect(await fixture.isLocked('order:7')).toBe(true);
     });
 
+    /** Opens the dialog that ends a cooldown of ten minutes, and returns a function that confirms it. */
+    async function offerToEndCooldown({ url, locks }: TestServer): Promise<() => Promise<string>> {
+      await locks.run('order:7', () => undefined, { minHold: '10m' });
+      const page = await openLocks(browser, url + ORDER);
+      await page.getByRole('button', { name: 'Release…' }).click();
+      return async () => {
+        await page.getByRole('dialog', { name: 'End this cooldown?' }).getByRole('button', { name: 'Release' }).click();
+        return textOf(page.locator('.outcome'));
+      };
+    }
+
+    test('ends a cooldown, and the next caller gets the lock', async () => {
+      const server = await start();
+      const confirm = await offerToEndCooldown(server);
+      const next = server.locks.run('order:7', () => 'done', { wait: '1m' });
+      expect([await confirm(), await next]).toEqual(['The cooldown was ended.', 'done']);
+    });
+
+    test('leaves the lock to a holder that has followed the cooldown', async () => {
+      const confirm = await offerToEndCooldown(await start());
+      await fixture.redis.del(fixture.redisKey('order:7'));
+      await fixture.lockElsewhere('order:7');
+      expect(await confirm()).toMatch(/^Nothing has changed: the cooldown was over/);
+      expect(await fixture.isLocked('order:7')).toBe(true);
+    });
+
+    test('leaves a cooldown that began while the dialog was open', async () => {
+      const server = await start();
+      const confirm = await offerToEndCooldown(server);
+      await fixture.redis.del(fixture.redisKey('order:7'));
+      await server.locks.run('order:7', () => undefined, { minHold: '11m' });
+      expect(await confirm()).toMatch(/^Nothing has changed: the cooldown was over/);
+      expect((await server.locks.inspect('order:7')).restMs).toBeGreaterThan(600_000);
+    });
+
     test('removes a waiting caller from the queue', async () => {
       const { url, locks } = await start();
       await lockOnHost(fixture, 'order:7');

@@ -1,5 +1,8 @@
 import {
   KEY_HEADER,
+  type ActionRequest,
+  type CooldownRequest,
+  type CooldownResponse,
   type ErrorResponse,
   type ReleaseResponse,
   type ReleaseRequest,
@@ -29,6 +32,10 @@ export class ActionError extends Error {
 export const release = async (request: ReleaseRequest, signal: AbortSignal): Promise<ReleaseResponse> =>
   post(request, signal);
 
+/** Requests the end of a cooldown. Throws like {@link release}. */
+export const endCooldown = async (request: CooldownRequest, signal: AbortSignal): Promise<CooldownResponse> =>
+  post(request, signal);
+
 /** Requests that a task be run, paused or resumed. Throws like {@link release}. */
 export const controlTask = async (request: TaskRequest, signal: AbortSignal): Promise<TaskResponse> =>
   post(request, signal);
@@ -47,7 +54,7 @@ export async function findLock(key: string): Promise<LockRow | null> {
 /** The URL is absolute, because `fetch` rejects a relative one if the page's own URL contains credentials. */
 const urlOf = (query: string): string => `${location.origin}${location.pathname}?${query}`;
 
-async function post<Result>(request: ReleaseRequest | TaskRequest, signal: AbortSignal): Promise<Result> {
+async function post<Result>(request: ActionRequest, signal: AbortSignal): Promise<Result> {
   const noReply = (): never => {
     throw new ActionError(true);
   };

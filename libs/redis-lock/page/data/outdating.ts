@@ -20,6 +20,15 @@ export function untilProcessReturns(key: string, target: LockMember, among: 'hol
   };
 }
 
+/** Until a cooldown begins after the action. */
+export function untilNextCooldown(key: string): Outdating {
+  const endIn = ({ open }: PageState): number => (open?.key === key && open.restsUntil) || 0;
+  return (before) => {
+    const known = endIn(before);
+    return (state) => ![0, known].includes(endIn(state));
+  };
+}
+
 /** Until a task's second new run. The first is that of the action. */
 export function untilNextRun(key: string): Outdating {
   const startOf = ({ tasks }: PageState, run: number): number => tasks.get(key)?.runs[run]?.at ?? 0;

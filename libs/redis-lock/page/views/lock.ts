@@ -8,7 +8,7 @@ import { leaseLeft } from './lease.js';
 import { share } from './lock-row.js';
 import { untrusted, placeholder, processName } from './labels-and-links.js';
 import { outcomeFor } from './dialog.js';
-import { confirmRelease } from './release-dialog.js';
+import { confirmCooldownEnd, confirmRelease } from './release-dialog.js';
 import { taskTable } from './tasks.js';
 import { timeline } from './timeline.js';
 import { cell, table, type Column } from './table.js';
@@ -32,6 +32,7 @@ export function lockView(ui: Ui, key: string): TemplateResult {
     <p class="verdict ${row && hasLongWaits(row, now) ? 'trouble' : ''}">
       ${row ? statusText(row, now) : isUnknown ? text.unknownLock : text.loading}
     </p>
+    ${row && state.setup?.actions ? cooldownButton(ui, row) : nothing}
     <p class="outcome" role="status">${outcomeFor('lock', key)}</p>
     ${row && row.holders.length > 0 ? holders(ui, row) : nothing}
     ${
@@ -73,6 +74,14 @@ function holdText(row: LockRow, now: number): string {
   if (row.handedOff) return text.handedOffLong;
   if (!first) return text.free;
   return row.held === 1 ? text.heldBy(processName(first), heldFor(row, now)) : text.heldByMany(row.held);
+}
+
+/** A cooldown ends only together with all holders, so a semaphore that has some gets no button. */
+function cooldownButton(ui: Ui, { key, held, restsUntil }: LockRow): TemplateResult | typeof nothing {
+  if (restsUntil === undefined || held > 0) return nothing;
+  return html`<button type="button" class="danger" @click=${() => confirmCooldownEnd(key, restsUntil, ui)}>
+    ${text.release.button}
+  </button>`;
 }
 
 function holders({ state, now, redraw }: Ui, row: LockRow): TemplateResult {

@@ -1,7 +1,7 @@
 import { html, type TemplateResult } from 'lit-html';
 import type { LockMember } from '../../src/shared/lock-members.js';
-import { release } from '../data/actions.js';
-import { untilProcessReturns } from '../data/outdating.js';
+import { endCooldown, release } from '../data/actions.js';
+import { untilNextCooldown, untilProcessReturns } from '../data/outdating.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { openDialog } from './dialog.js';
@@ -46,4 +46,16 @@ export function confirmRelease({ key, member, holds }: Target, redraw: () => voi
     },
     redraw,
   );
+}
+
+/** Opens a dialog that offers to end a lock's cooldown. */
+export function confirmCooldownEnd(key: string, restsUntil: number, { state, redraw }: Ui): void {
+  const { title, consequences, confirm, done, nothing } = text.endCooldown;
+  const act = async (signal: AbortSignal): Promise<string> => {
+    const { isEnded } = await endCooldown({ action: 'endCooldown', key, restMs: restsUntil - state.now }, signal);
+    return isEnded ? done : nothing;
+  };
+  const details = () => html`<p>${text.cooldownLong(time(restsUntil))}</p>`;
+  const lasts = untilNextCooldown(key);
+  openDialog({ kind: 'lock', name: key, title, details, consequences, confirm, act, lasts }, redraw);
 }

@@ -3,6 +3,9 @@ import type { Problem, TaskRow } from './frames.js';
 
 type Pause = NonNullable<TaskRow['pause']>;
 
+/** The body of any POST. */
+export type ActionRequest = ReleaseRequest | CooldownRequest | TaskRequest;
+
 /** The body of a POST that force-releases a lock. */
 export interface ReleaseRequest {
   readonly action: 'release';
@@ -19,6 +22,23 @@ export interface ReleaseResponse {
   readonly released: readonly { readonly member: string; readonly told: boolean }[];
   /** The members that were removed from the queue. */
   readonly removed: readonly string[];
+}
+
+/**
+ * The body of a POST that ends a cooldown. It isn't a release without a member, because that would take the lock from
+ * the next holder.
+ */
+export interface CooldownRequest {
+  readonly action: 'endCooldown';
+  readonly key: string;
+  /** What is left of the cooldown that the page showed, in ms. A later cooldown isn't ended. */
+  readonly restMs: number;
+}
+
+/** The response to a {@link CooldownRequest}. */
+export interface CooldownResponse {
+  /** False if that cooldown was over, or the lock has a holder. */
+  readonly isEnded: boolean;
 }
 
 /** The body of a POST that runs, pauses or resumes the named task. */

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { KEY_HEADER, type ReleaseRequest, type TaskRequest } from '../actions.js';
+import { KEY_HEADER, type ActionRequest } from '../actions.js';
 import type { TaskRow } from '../frames.js';
 import { parseJson } from '../../shared/parse-json.js';
 
@@ -40,17 +40,20 @@ export function requireSameOrigin({ headers }: IncomingMessage): void {
  * @param parsed the body, if a middleware has already parsed it.
  * @throws HttpError
  */
-export async function readAction(request: IncomingMessage, parsed: unknown): Promise<ReleaseRequest | TaskRequest> {
+export async function readAction(request: IncomingMessage, parsed: unknown): Promise<ActionRequest> {
   if (!/^application\/json\b/i.test(request.headers['content-type'] ?? '')) {
     throw new HttpError(415, 'The body must be JSON.');
   }
   const body = (parsed ?? (await readJson(request)) ?? {}) as Readonly<Record<string, unknown>>;
-  const { action, key, member, isWaiter, task, tick, until, seen } = body;
+  const { action, key, member, isWaiter, restMs, task, tick, until, seen } = body;
   switch (action) {
     case 'release':
       if (typeof key === 'string' && isOptionalText(member))
         return { action, key, ...(member && { member, isWaiter: isWaiter === true }) };
       throw new HttpError(400, 'The body must have "key" and optionally "member", as strings.');
+    case 'endCooldown':
+      if (typeof key === 'string' && typeof restMs === 'number') return { action, key, restMs };
+      throw new HttpError(400, 'The body must have "key" as a string, and "restMs" as a number.');
     case 'run':
       if (typeof task === 'string' && (tick === undefined || typeof tick === 'number')) return { action, task, tick };
       throw new HttpError(400, 'The body must have "task" as a string, and optionally "tick" as a number.');
@@ -61,7 +64,7 @@ export async function readAction(request: IncomingMessage, parsed: unknown): Pro
       if (typeof task === 'string') return { action, task, seen: readSeen(seen) };
       throw new HttpError(400, 'The body must have "task" as a string.');
     default:
-      throw new HttpError(400, 'The body must have "action": "release", "run", "pause" or "resume".');
+      throw new HttpError(400, 'The body must have "action": "release", "endCooldown", "run", "pause" or "resume".');
   }
 }
 
