@@ -16,6 +16,13 @@ const SHOWN = {
   holder: String.raw`<b>web\u202e (pid 411)`,
 };
 
+/** The last piece of text in a holder's host, and whether it lies within the visible part of that name. */
+const END_OF_HOST = `{
+  const [host, range] = [document.querySelector('.names bdi'), document.createRange()];
+  range.selectNode([...host.childNodes].findLast(({ nodeName }) => nodeName === '#text'));
+  ({ text: range.toString(), isShown: range.getBoundingClientRect().right <= host.getBoundingClientRect().right });
+}`;
+
 describeWithRedis('The list of locks', () => {
   const fixture = NestFixture.use();
 
@@ -130,7 +137,7 @@ describeWithRedis('The list of locks', () => {
     test.each([
       ['en', 1280],
       ['zh-CN', 360],
-    ])('shows all of a process ID after a long host name, in %s at %i px', async (locale, width) => {
+    ])('shows the end of a long host name and all of the process ID, in %s at %i px', async (locale, width) => {
       const { url } = await fixture.server({ imports: [dashboard()] });
       await lockOnHost(fixture, 'order:7', { host: 'checkout-service-7d9f8b6c5d-x2x7k', pid: 4_194_303 });
       const page = await openLocks(browser, `${url}/locks`, { locale, viewport: { width, height: 740 } });
@@ -138,6 +145,8 @@ describeWithRedis('The list of locks', () => {
       await textOf(cell);
       const [outer, inner] = [await cell.boundingBox(), await cell.getByText(/^\W*pid 4194303\W$/).boundingBox()];
       expect(inner!.x + inner!.width).toBeLessThanOrEqual(outer!.x + outer!.width);
+      expect(await textOf(cell)).toContain('checkout-service-7d9f8b6c5d-x2x7k');
+      expect(await page.evaluate(END_OF_HOST)).toEqual({ text: 'x2x7k', isShown: true });
     });
 
     test('shows a hundred rows, and more on request', async () => {

@@ -3,7 +3,7 @@ import { CronTime } from 'cron';
 import type { Locator, Page } from 'playwright-core';
 import type { TaskRecord } from '../../libs/redis-lock/src/client/tasks/data/task-record.js';
 import { Schedule } from '../../libs/redis-lock/src/client/tasks/data/schedule.js';
-import type { Frame } from '../../libs/redis-lock/src/dashboard/frames.js';
+import type { Figures, Frame } from '../../libs/redis-lock/src/dashboard/frames.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { documentedPermissions, makeUser } from '../support/acl.js';
 import { dailyTask } from '../support/daily-task.js';
@@ -71,18 +71,30 @@ describeWithRedis('The dashboard', () => {
       for (const chart of [1, 2]) expect(await page.evaluate(`${HAS_COLOUR}(${chart})`)).toBe(true);
     });
 
-    test('has room for every label of an axis in Chinese', async () => {
+    /** Opens the activity with a single point, and records the labels of the y-axes. */
+    async function plot(figures: Partial<Figures>, locale: string): Promise<Page> {
       const { url } = await fixture.server({ imports: [dashboard()] });
-      const page = await browser.newPage({ locale: 'zh-CN' });
-      const total = { acquired: 1, handedOver: 0, timedOut: 0, busy: 0, lost: 0, hold: { p50: 1_000, p99: 230_000 } };
+      const page = await browser.newPage({ locale });
+      const total = { acquired: 1, handedOver: 0, timedOut: 0, busy: 0, lost: 0, ...figures };
       const points = [{ at: Date.now(), total, templates: {} }];
       const activity = { every: 3_000, keep: 100, all: true, points, templates: [], hotKeys: [] };
       const body = `data: ${JSON.stringify({ now: Date.now(), activity } satisfies Frame)}\n\n`;
       await page.route(/\?stream/, async (route) => route.fulfill({ contentType: 'text/event-stream', body }));
       await page.addInitScript(RECORD_LABELS);
       await page.goto(`${url}/locks#/activity`);
-      await waitFor(async () => page.evaluate<boolean>(`leftEdges.has('3分钟 20秒')`), { what: 'the axis is drawn' });
+      return page;
+    }
+
+    test('has room for every label of an axis in Chinese', async () => {
+      const page = await plot({ hold: { p50: 1_000, p99: 100_000 } }, 'zh-CN');
+      await waitFor(async () => page.evaluate<boolean>(`leftEdges.has('1分钟 30秒')`), { what: 'the axis is drawn' });
       expect(await page.evaluate('[...leftEdges].filter(([, left]) => left < 0)')).toEqual([]);
+    });
+
+    test('rounds no label of an axis', async () => {
+      const page = await plot({ wait: { p50: 1, p99: 1 }, hold: { p50: 1, p99: 3_800_000 } }, 'en');
+      await waitFor(async () => page.evaluate<boolean>(`leftEdges.has('4')`), { what: 'the last axis is drawn' });
+      expect(await page.evaluate('[...leftEdges.keys()].join(" ")')).toBe('0 0.5 1 0ms 5ms 10ms 30m 1h 2 3 4');
     });
 
     test('does not say again that it has paused a task when somebody else does', async () => {

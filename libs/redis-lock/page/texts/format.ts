@@ -52,6 +52,21 @@ export function span(ms: number): string {
   return ms >= SECOND ? inUnit(ms / SECOND, 'second', 'narrow') : inUnit(Math.round(ms), 'millisecond', 'narrow');
 }
 
+const stepsOf = (unit: number, factors: readonly number[]): number[] => factors.map((factor) => factor * unit);
+
+/** The steps of an axis whose labels {@link count} shows without rounding. A step of 0.25 would read "0.3". */
+export const COUNT_STEPS = Array.from({ length: 12 }, (_, power) => stepsOf(10 ** power, [1, 2, 5]))
+  .flat()
+  .map((tenths) => tenths / 10);
+
+/** The same for {@link span}. */
+export const SPAN_STEPS = [
+  ...[1, 10, 100].flatMap((ms) => stepsOf(ms, [1, 2, 5])),
+  ...[SECOND, MINUTE].flatMap((unit) => stepsOf(unit, [1, 2, 5, 10, 15, 30])),
+  ...stepsOf(HOUR, [1, 2, 3, 6, 12]),
+  ...[DAY, 10 * DAY, 100 * DAY].flatMap((unit) => stepsOf(unit, [1, 2, 5])),
+];
+
 /** A duration in a sentence: `4 minutes`. */
 export function roughly(ms: number): string {
   if (ms >= DAY) return inUnit(Math.floor(ms / DAY), 'day', 'long');

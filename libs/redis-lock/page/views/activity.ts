@@ -2,7 +2,7 @@ import { html, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { keyed } from 'lit-html/directives/keyed.js';
 import type { Activity, Figures, HotKeyRow, Percentiles, TemplateRow } from '../../src/dashboard/frames.js';
-import { count, span } from '../texts/format.js';
+import { count, COUNT_STEPS, span, SPAN_STEPS } from '../texts/format.js';
 import { language, text } from '../texts/index.js';
 import { untrusted, keyLink, placeholder } from './labels-and-links.js';
 import type { Chart, Line } from './plot.js';
@@ -79,11 +79,13 @@ function charts(): readonly (readonly [string, Chart])[] {
     label: labels[part],
     value: (figures) => figures?.[name]?.[part],
   });
+  const counts = { format: count, steps: COUNT_STEPS };
+  const spans = { format: span, steps: SPAN_STEPS, minTop: 10 };
   return [
-    [titles.rate, { lines: [rate('acquired'), rate('handedOver')], format: count, minTop: 1 }],
-    [titles.wait, { lines: [spread('wait', 'p50'), spread('wait', 'p99')], format: span, minTop: 10 }],
-    [titles.hold, { lines: [spread('hold', 'p50'), spread('hold', 'p99')], format: span, minTop: 10 }],
-    [titles.trouble, { lines: [number('timedOut'), number('busy'), number('lost')], format: count, minTop: 4 }],
+    [titles.rate, { lines: [rate('acquired'), rate('handedOver')], ...counts, minTop: 1 }],
+    [titles.wait, { lines: [spread('wait', 'p50'), spread('wait', 'p99')], ...spans }],
+    [titles.hold, { lines: [spread('hold', 'p50'), spread('hold', 'p99')], ...spans }],
+    [titles.trouble, { lines: [number('timedOut'), number('busy'), number('lost')], ...counts, minTop: 4 }],
   ];
 }
 

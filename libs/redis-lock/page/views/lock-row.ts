@@ -42,10 +42,20 @@ function holder(row: LockRow, now: number): TemplateResult {
   const [host, pid] = processParts(first);
   return html`
     <span class="names" title=${processName(first)}>
-      <bdi class="line">${host}</bdi><span class="pid">${pid}${row.held > 1 ? ` +${count(row.held - 1)}` : ''}</span>
+      ${hostName(host)}<span class="pid">${pid}${row.held > 1 ? ` +${count(row.held - 1)}` : ''}</span>
     </span>
     <span class="second">${text.forTime(age(heldFor(row, now)))}</span>
   `;
+}
+
+/**
+ * Pods differ only at the end of their names, and other machines before their domain. So a long name is cut in the
+ * middle of its first label.
+ */
+function hostName(host: string): TemplateResult {
+  const [, start, end] = /^([^.]{8,})([^.]{5}(?:\..*)?)$/su.exec(host) ?? [];
+  if (start === undefined) return html`<bdi class="line">${host}</bdi>`;
+  return html`<bdi class="line long-host"><span class="start">${start}</span>${end}</bdi>`;
 }
 
 /** Describes a lock's permits, its readers or writer, or on how many Redlock servers it's held. */

@@ -12,6 +12,8 @@ export interface Line {
 export interface Chart {
   readonly lines: readonly Line[];
   readonly format: (value: number) => string;
+  /** The distances that the labels of the y-axis may have. */
+  readonly steps: number[];
   /** The lowest value for the top of the y-axis. */
   readonly minTop: number;
 }
@@ -69,7 +71,7 @@ export class PlotElement extends HTMLElement {
       grid: { stroke: color('line'), width: 1 },
       ticks: { show: false },
     };
-    const { lines, format, minTop } = this.chart;
+    const { lines, format, steps, minTop } = this.chart;
     this.#plot = new uPlot(
       {
         width: this.clientWidth,
@@ -81,7 +83,7 @@ export class PlotElement extends HTMLElement {
         scales: { x: { time: true }, y: { range: (_, __, most) => [0, Math.max(most * 1.1, minTop)] } },
         axes: [
           { ...axis, size: 30, space: 70, values: (_, ticks) => ticks.map(time) },
-          { ...axis, size: widthOfLabels, values: (_, ticks) => ticks.map(format) },
+          { ...axis, size: widthOfLabels, incrs: steps, values: (_, ticks) => ticks.map(format) },
         ],
         series: [
           { label: text.time, value: (_, at) => (at === null ? '' : time(at)) },
