@@ -41,6 +41,13 @@ describeWithRedis('The page of one lock', () => {
       await untilCount(events, 4);
     });
 
+    test('says in Chinese why a lock was lost', async () => {
+      const { url, locks } = await start();
+      await locks.acquire('order:7', { ttl: '2s', renew: false });
+      const page = await openLocks(browser, url + ORDER, { locale: 'zh-CN' });
+      expect(await textOf(page.locator('.timeline .bad'))).toMatch(/已丢失，持有了 .*：租约在续期之前已到期 /);
+    });
+
     test('does not show stale details when the user returns to it', async () => {
       const { url } = await start();
       await lockOnHost(fixture, 'order:7');

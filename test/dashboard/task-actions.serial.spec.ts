@@ -143,6 +143,18 @@ describeWithRedis('An operator on call', () => {
       expect(row).toMatch(/每 3600000 毫秒.* 由 \S+ 上的锁仪表盘 于 .*完成，用时/);
     });
 
+    test('is told in Chinese that no node can run a task', async () => {
+      const { url } = await fixture.server({ imports: [dashboard({ taskActions: true })] });
+      const gone = fixture.client();
+      await gone.runTask(dailyTask(fixture, gone, 'report').name);
+      await gone.close();
+      const page = await openLocks(browser, `${url}/locks#/tasks`, { locale: 'zh-CN' });
+      await page.getByRole('button', { name: '运行 report' }).click();
+      await page.getByRole('button', { name: '运行任务' }).click();
+      expect(await textOf(page.locator('dialog .problem'))).toMatch(/^没有成功：拥有这个任务的节点都不在线。/);
+      expect(await browser.takeProblems()).toEqual([expect.stringContaining('status of 400')]);
+    });
+
     test('sees overdue and hung tasks on the front page, and is warned before releasing one', async () => {
       const { url } = await fixture.server({ imports: [dashboard({ actions: true })] });
       const at = Date.now() - 3.5 * 3_600_000;

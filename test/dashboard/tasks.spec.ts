@@ -189,8 +189,23 @@ describeWithRedis('Tasks in the dashboard', () => {
     await server.locks.runTask('report');
     const before = await server.locks.listTasks();
     const { status, json } = await server.post('/locks', { task: 'report', ...body }, SAME_ORIGIN);
-    expect([status, json]).toEqual([400, { message: expect.stringMatching(says) }]);
+    expect([status, json]).toMatchObject([400, { message: expect.stringMatching(says) }]);
     expect(await server.locks.listTasks()).toEqual(before);
+  });
+
+  test.each([
+    [{ action: 'run', task: 'reprot' }, 'unknown_task'],
+    [{ action: 'pause', task: 'reprot' }, 'unknown_task'],
+    [{ action: 'run', task: 'report', tick: 8e12 }, 'unknown_tick'],
+    [{ action: 'run', task: 'report', tick: Date.UTC(2020, 0, 1, 0, 7) }, 'unknown_tick'],
+    [{ action: 'run', task: 'poll', tick: Date.UTC(2020, 0) }, 'unknown_tick'],
+  ])('%j is refused with the reason %s, which a page can translate', async (body, reason) => {
+    const [server, other] = [await node({ taskActions: true }), fixture.client()];
+    await other.runTask(dailyTask(fixture, other, 'report').name);
+    const poll = other.guard('poll', () => undefined, { every: 50 });
+    fixture.closeLater(() => void poll);
+    await poll();
+    expect((await server.post('/locks', body, SAME_ORIGIN)).json).toMatchObject({ reason });
   });
 
   describeWithRedisServer('when Redis refuses writes', () => {
@@ -231,6 +246,10 @@ describeWithRedis('Tasks in the dashboard', () => {
         [],
       );
       expect((await worker.post('/locks', { action: 'pause', task: 'report' }, SAME_ORIGIN)).status).toBe(400);
+      const standby = server.locks.guard('export', () => undefined, { every: '1m', when: () => false });
+      fixture.closeLater(() => void standby);
+      const { json } = await server.post('/locks', { action: 'run', task: 'export' }, SAME_ORIGIN);
+      expect(json).toMatchObject({ reason: 'standby' });
     });
   });
 });

@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { LockEvent } from '../../src/dashboard/frames.js';
+import { printable } from '../../src/shared/printable.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { actorName, placeholder, processName } from './labels-and-links.js';
@@ -15,12 +16,17 @@ export function timeline(events: readonly LockEvent[]): TemplateResult {
         html`<li class=${BAD.has(event.what) ? 'bad' : ''}>
           <time>${time(event.at)}</time>
           <div>
-            ${text.events[event.what](event.ms)}${event.detail === undefined ? nothing : html`: <bdi>${actorName(event.detail)}</bdi>`}
+            ${text.events[event.what](event.ms)}${detailOf(event)}
             <span class="second">${facts(event)}</span>
           </div>
         </li>`,
     )}
   </ol>`;
+}
+
+function detailOf({ what, detail }: LockEvent): TemplateResult | typeof nothing {
+  if (detail === undefined) return nothing;
+  return html`${text.colon}<bdi>${what === 'forced' ? actorName(detail) : printable(text.lossReason(detail))}</bdi>`;
 }
 
 function facts(event: LockEvent): string {

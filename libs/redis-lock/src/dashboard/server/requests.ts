@@ -1,13 +1,14 @@
 import type { IncomingMessage } from 'node:http';
 import { KEY_HEADER, type ActionRequest } from '../actions.js';
-import type { TaskRow } from '../frames.js';
+import type { Problem, TaskRow } from '../frames.js';
 import { parseJson } from '../../shared/parse-json.js';
 
-/** An error that is sent to the page with its status and message. */
+/** An error that is sent to the page with its status, its message, and the reason that the page translates. */
 export class HttpError extends Error {
   constructor(
     readonly status: number,
     message: string,
+    readonly reason?: Problem['reason'],
   ) {
     super(message);
   }
@@ -32,7 +33,7 @@ export function requireSameOrigin({ headers }: IncomingMessage): void {
     .split(',', 1)[0]
     ?.trim();
   if (site === undefined && from && (from === headers.host || from === forwarded)) return;
-  throw new HttpError(403, 'This request must come from the dashboard itself.');
+  throw new HttpError(403, 'This request must come from the dashboard itself.', 'cross_site');
 }
 
 /**
