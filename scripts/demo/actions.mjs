@@ -5,65 +5,80 @@ import { burst } from './burst.mjs';
 const answerMs = 200;
 
 /**
- * The actions behind the buttons on the sale's page.
+ * The actions behind the buttons on the sale's page. Each tells all viewers when it begins, and how it ends.
  *
+ * @param {import('./control.mjs').Control} control
  * @param {import('./sale.mjs').Where} where
  * @param {import('./servers.mjs').Server} redis
  * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
  * @param {number} [awayMs] how long a killed node stays down
  * @returns {Record<string, import('./control.mjs').Action>}
  */
-export function actions(where, redis, cleanup, awayMs = 5_000) {
-  let isBusy = false;
-  let isRestarting = false;
-  let news = '';
-  /** The nodes that were killed, and don't listen again yet. @type {Set<string>} */
-  const killed = new Set();
+export function actions(control, where, redis, cleanup, awayMs = 5_000) {
+  /** The names of what an action is working on: the burst, Redis or a node. @type {Set<string>} */
+  const busy = new Set();
 
-  /** @param {() => Promise<void>} work */
-  const later = async (work) => {
-    try {
-      await sleep(answerMs);
-      await work();
-    } catch (error) {
-      if (!cleanup.started) console.error(error);
-    }
-  };
+  /**
+   * @param {string} subject
+   * @param {{ began: string, failed: string, refused: string }} messages `refused` is for a subject that is busy
+   * @param {() => Promise<string>} work returns how it has ended
+   * @returns {string} the reply to the click
+   */
+  function begin(subject, { began, failed, refused }, work) {
+    if (busy.has(subject)) return refused;
+    busy.add(subject);
+    void sleep(answerMs)
+      .then(work)
+      .catch((/** @type {Error} */ error) => {
+        if (!cleanup.started) console.error(`${failed}: ${error.message}`);
+        return `${failed}: the demo’s terminal says why`;
+      })
+      .then((ended) => {
+        busy.delete(subject);
+        control.tell(ended);
+      });
+    return control.tell(began);
+  }
 
   return {
-    news: () => news,
     burst(way) {
-      if (isBusy) return 'One burst at a time: the last one is not over yet';
-      isBusy = true;
       const route = way === 'locked' ? 'locked' : 'queued';
-      news = '';
-      void later(async () => {
-        news = await burst(route, where, cleanup).catch(
-          () => 'The burst didn’t start, because no voucher went on sale',
-        );
-      }).finally(() => (isBusy = false));
-      return route === 'queued'
-        ? 'Users are arriving: the gate decides in Redis who gets a voucher, and workers save the orders'
-        : 'Users are arriving: each request takes a lock and orders in the database';
+      const messages = {
+        began:
+          route === 'queued'
+            ? 'Users are arriving: the gate decides in Redis who gets a voucher, and workers save the orders'
+            : 'Users are arriving: each request takes a lock and orders in the database',
+        failed: 'The burst didn’t start, because no voucher went on sale',
+        refused: 'One burst at a time: the last one is not over yet',
+      };
+      return begin('burst', messages, () => burst(route, where, cleanup));
     },
     kill(name) {
       const node = where.nodes.all.find((each) => each.name === name);
       if (!node) return `There is no ${name} to kill`;
-      if (killed.has(name)) return `${name} was already killed, and is about to restart`;
-      killed.add(name);
-      void later(async () => {
+      const messages = {
+        began: `${name} was killed without warning, and restarts in ${awayMs / 1_000} s`,
+        failed: `${name} didn’t restart`,
+        refused: `${name} was already killed, and is about to restart`,
+      };
+      return begin(name, messages, async () => {
         await node.kill();
         await sleep(awayMs);
         await node.start();
-      }).finally(() => killed.delete(name));
-      return `${name} was killed without warning, and restarts in ${awayMs / 1_000} s`;
+        return `${name} has restarted`;
+      });
     },
     'restart-redis'() {
       if (!redis.restart) return 'The demo restarts only a Redis that it started, not the one in REDIS_URL';
-      if (isRestarting) return 'Redis is already restarting';
-      isRestarting = true;
-      void later(async () => redis.restart?.()).finally(() => (isRestarting = false));
-      return 'Redis was killed and is restarting: locks wait for it, and the queued route also waits for its gate to be rebuilt';
+      const messages = {
+        began: 'Redis was killed without warning, and restarts at once',
+        failed: 'Redis didn’t restart',
+        refused: 'Redis is already restarting',
+      };
+      return begin('Redis', messages, async () => {
+        await redis.restart?.();
+        return 'Redis has restarted';
+      });
     },
   };
 }

@@ -18,7 +18,7 @@ const patience = 1_000;
  * @returns {Promise<string>} how the burst ended, for the user
  */
 export async function burst(route, where, cleanup) {
-  const voucherId = await newSale(where, stock);
+  const voucherId = await newSale(where, stock, route);
   const path = pathOf(route, voucherId);
   const clicks = new Clicks(32);
   cleanup.add(() => clicks.close());

@@ -10,18 +10,19 @@ import { createDatabase } from '../../testkit/sale/database.mjs';
 import { Nodes } from '../../testkit/sale/nodes.mjs';
 import { actions } from './actions.mjs';
 import { brokenClaims } from './claims.mjs';
-import { Control } from './control.mjs';
+import { Control, measuring } from './control.mjs';
 import { watchCron, watchedSeconds } from './cron.mjs';
 import { ending, routeNames } from './ending.mjs';
 import { killRun } from './killed-run.mjs';
-import { runSale, stockApiExamples } from './sale.mjs';
+import { runSale, showApiExamples, stockApiExamples } from './sale.mjs';
 import { startServers } from './servers.mjs';
 import { measureSpeed, turns } from './speed.mjs';
 import { measureTakeover } from './takeover.mjs';
 
 const json = process.argv.includes('--json');
 const staysOpen = process.argv.includes('--open');
-const report = (/** @type {unknown} */ error) => console.error(error instanceof GivenServerError ? error.message : error);
+const report = (/** @type {unknown} */ error) =>
+  console.error(error instanceof GivenServerError ? error.message : error);
 const cleanup = new Cleanup(report);
 const control = new Control();
 const progress = new Progress(4 + 2 * routes.length + turns.length + watchedSeconds);
@@ -78,6 +79,7 @@ async function startAndSell(servers, safetyNets, buttons = {}) {
 /** @param {import('./servers.mjs').Servers} servers */
 async function sellWithSafetyNets(servers) {
   const buttons = staysOpen ? { DEMO_CONTROL_URL: await control.listen(cleanup) } : {};
+  control.tell(measuring);
   const { where, sales } = await startAndSell(servers, 'on', buttons);
   progress.begin('Measuring the speed of each route');
   const speed = await measureSpeed(where, () => progress.step());
@@ -111,7 +113,11 @@ async function run() {
     watchJobAndCrashes(servers, bare.where),
   ]);
   const results = { unprotected: bare.sales, protected: sales, speed, ...watched };
-  control.actions = actions(where, servers.redis, cleanup);
+  if (staysOpen) {
+    await showApiExamples(where);
+    control.actions = actions(control, where, servers.redis, cleanup);
+    control.tell('The demo has finished measuring, and the buttons work');
+  }
   return { results, broken: brokenClaims(results, wrongTicks), url: where.nodes.urls[0] ?? '' };
 }
 

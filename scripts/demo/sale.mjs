@@ -53,7 +53,7 @@ export async function runSale(route, where) {
 
 /** @param {Route} route @param {Where} where @param {Clicks} clicks @param {{ stock: number, users: number }} size */
 export async function sell(route, where, clicks, { stock, users }) {
-  const voucherId = await (route === 'queued' ? newSale(where, stock) : where.database.newVoucher(stock));
+  const voucherId = await newSale(where, stock, route);
   const path = pathOf(route, voucherId);
   const started = performance.now();
   const result = await rush(
@@ -66,14 +66,16 @@ export async function sell(route, where, clicks, { stock, users }) {
 }
 
 /**
- * Puts a voucher on sale, and returns when its gate is open.
+ * Puts a voucher on sale, and returns when the route can sell it. Only the queued route has to wait, for its gate.
  *
  * @param {Where} where
  * @param {number} stock
+ * @param {Route} [route]
  * @returns the voucher's id
  */
-export async function newSale(where, stock) {
+export async function newSale(where, stock, route = 'queued') {
   const voucherId = await where.database.newVoucher(stock);
+  if (route !== 'queued') return voucherId;
   await until('the gate is open', async () => (await booksOf(where, voucherId)).gate === 'open');
   return voucherId;
 }
@@ -90,9 +92,26 @@ export async function stockApiExamples(where, { REDIS_URL, REDIS_PREFIX }) {
   await redis.set(`${REDIS_PREFIX}:product:1`, sale.stock).finally(() => redis.disconnect());
 }
 
-/** @param {Where} where @param {number} voucherId */
+/**
+ * Orders voucher 1, because the sale's page shows that voucher while it has the latest order.
+ *
+ * @param {Where} where
+ */
+export async function showApiExamples({ nodes }) {
+  const clicks = new Clicks(1);
+  await clicks.click(nodes.urls[0] + pathOf('locked', 1), 1).finally(() => clicks.close());
+}
+
+/**
+ * Asks one node after the other, because a node that is dead or still starting refuses the connection.
+ *
+ * @param {Where} where
+ * @param {number} voucherId
+ */
 async function booksOf({ nodes }, voucherId) {
-  const node = nodes.all.find(({ pid }) => pid);
-  if (!node) throw new Error('All nodes were killed');
-  return node.books(voucherId);
+  for (const node of nodes.all) {
+    const books = await node.books(voucherId).catch(() => undefined);
+    if (books) return books;
+  }
+  throw new Error('No node responds');
 }

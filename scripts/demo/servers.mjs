@@ -1,5 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { checkGivenServers, deleteKeys, dropDatabases, explain, queryServer } from '../../testkit/servers/given-servers.mjs';
+import {
+  checkGivenServers,
+  deleteKeys,
+  dropDatabases,
+  explain,
+  queryServer,
+} from '../../testkit/servers/given-servers.mjs';
 import { startMariadb, startRedis } from '../../testkit/servers/index.mjs';
 
 /** @typedef {Awaited<ReturnType<typeof startServers>>} Servers */
@@ -23,7 +29,11 @@ export async function startServers(cleanup, tell) {
   const removeLater = (variable, what, remove) =>
     cleanup.add(() =>
       remove().catch((error) => {
-        throw explain(`Can't clean up at ${variable}`, error, `Delete the ${what} with ${name} in their names yourself`);
+        throw explain(
+          `Can't clean up at ${variable}`,
+          error,
+          `Delete the ${what} with ${name} in their names yourself`,
+        );
       }),
     );
   const tryDatabase = async (/** @type {string} */ url) => {

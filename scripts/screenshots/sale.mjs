@@ -18,7 +18,7 @@ export async function openSale(cleanup) {
   const env = { REDIS_URL: redis.url, REDIS_PREFIX: name, DATABASE_URL: database.url };
   const nodes = await Nodes.start(3, { ...env, DEMO_CONTROL_URL: await control.listen(cleanup) }, cleanup);
   const where = { nodes, database };
-  control.actions = actions(where, redis, cleanup);
+  control.actions = actions(control, where, redis, cleanup);
   await newSale(where, 2_000);
   return nodes.urls[0] ?? '';
 }

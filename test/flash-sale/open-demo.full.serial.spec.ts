@@ -1,3 +1,5 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Child } from '../../testkit/child.mjs';
 import { root } from '../../testkit/run.mjs';
@@ -30,5 +32,35 @@ describeWithServers('The demo with --open', () => {
       expect(await execute(page, 'SeckillController_buy')).toBe('201');
       expect(await execute(page, 'StockController_deduct')).toBe('200');
     });
+
+    test(
+      "changes the sale's page with an order, before and after a burst",
+      async () => {
+        const [sale, api] = [await browser.newPage(), await browser.newPage()];
+        await sale.goto(new URL('/', url).href);
+        await sale.getByRole('heading', { name: '2 sold · 98 left' }).waitFor();
+        await api.goto(url);
+        await sale.getByRole('button', { name: 'Start the burst' }).click();
+        await sale.getByText('has stopped after its 15 s').waitFor({ timeout: 60_000 });
+        await sale.getByText(/= 2,000, the initial stock$/).waitFor({ timeout: 60_000 });
+        await authorize(api, 8);
+        expect(await execute(api, 'SeckillController_buy')).toBe('201');
+        await sale.getByRole('heading', { name: '3 sold · 97 left' }).waitFor();
+      },
+      DEMO_TIMEOUT_MS,
+    );
   });
+
+  test(
+    'prints nothing on Ctrl-C after its database has died',
+    async () => {
+      const { stdout } = await promisify(execFile)('pgrep', ['-P', String(demo.pid), 'mariadbd|mysqld']);
+      process.kill(Number(stdout), 'SIGKILL');
+      demo.output = '';
+      demo.kill('SIGINT');
+      await demo.stop(60_000);
+      expect([demo.ending, demo.output]).toEqual([expect.stringMatching(/^code 1(30|43)$/), '']);
+    },
+    DEMO_TIMEOUT_MS,
+  );
 });

@@ -70,10 +70,11 @@ describeWithMariadb("The app after a plain `nest build` in a path that isn't ASC
     expect(incomplete).toEqual([]);
   });
 
-  test('has an example for every parameter', () => {
+  test('has an example for every parameter, except for the id of an order that must exist', () => {
     const parameters = routes().flatMap((route) => route.parameters ?? []);
-    expect(parameters.length).toBeGreaterThan(0);
-    for (const parameter of parameters) expect(parameter).toHaveProperty('schema.example');
+    const withoutExample = parameters.filter((parameter) => !JSON.stringify(parameter).includes('"example"'));
+    const explained = { name: 'id', description: expect.stringContaining('Order a voucher first') };
+    expect(withoutExample).toMatchObject([explained, explained, explained]);
   });
 
   describeWithBrowser('at /api', (browser) => {
@@ -96,6 +97,35 @@ describeWithMariadb("The app after a plain `nest build` in a path that isn't ASC
         expect(`${id} ${await execute(page, id)}`).toMatch(/ 20\d$/);
       }
       expect(await node(0).orders.countBy({ userId: 7 })).toBe(1);
+    });
+
+    test("orders the voucher that the sale's page shows, also if there are several", async () => {
+      await node(0).newVoucher({ stock: 5 });
+      await node(0).newVoucher({ stock: 30 });
+      const page = await browser.newPage();
+      await page.goto(`${url}/api`);
+      await authorize(page, 8);
+      expect(await execute(page, 'SeckillController_buy')).toBe('201');
+      await page.getByRole('link', { name: 'Sale', exact: true }).first().click();
+      await page.getByRole('heading', { name: '1 sold · 29 left' }).waitFor();
+    });
+
+    test.each(['/api', '/api/'])('has its own title at %s, and links to the other pages', async (path) => {
+      const page = await browser.newPage();
+      await page.goto(url + path);
+      const links = page.getByRole('navigation', { name: 'Pages' }).getByRole('link');
+      const targets = await Promise.all(['Sale', 'Locks'].map((name) => links.getByText(name).getAttribute('href')));
+      expect([await page.title(), ...targets]).toEqual(['Flash sale API', `${url}/`, `${url}/locks`]);
+    });
+
+    test('names Authorize to a user who has skipped it, and says which routes check no order', async () => {
+      const page = await browser.newPage();
+      await page.goto(`${url}/api`);
+      expect(await execute(page, 'SeckillController_buyIntercepted')).toBe('400');
+      await page.locator('.live-responses-table').getByText('click Authorize at /api').waitFor();
+      expect(await browser.takeProblems()).toEqual([expect.stringContaining('400')]);
+      for (const group of ['Labels', 'Payments'])
+        await page.locator(`#operations-tag-${group}`).getByText('accepts any order id').waitFor();
     });
 
     test('fits on a phone, also with a response', async () => {

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
@@ -11,7 +10,7 @@ import { newSale } from '../../scripts/demo/sale.mjs';
 import { actions } from '../../scripts/demo/actions.mjs';
 import { Cleanup } from '../../testkit/cleanup.mjs';
 import { createDatabase, type Database } from '../../testkit/sale/database.mjs';
-import { startNode } from '../../testkit/sale/node.mjs';
+import { startNode, type SaleNode } from '../../testkit/sale/node.mjs';
 import { Nodes } from '../../testkit/sale/nodes.mjs';
 import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../testkit/servers/index.mjs';
 import { waitFor } from '../support/wait-for.js';
@@ -22,6 +21,7 @@ const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.mi
 
 describeWithServers("The sale's page", () => {
   const cleanup = new Cleanup();
+  const control = new Control();
   let redis: RedisServer;
   let mariadb: MariadbServer;
   let database: Database;
@@ -37,10 +37,11 @@ describeWithServers("The sale's page", () => {
     database = await createDatabase(mariadb.url, 'page', cleanup);
     sql = await createConnection(database.url);
     cleanup.add(() => sql.end());
-    const control = new Control();
     env = { REDIS_URL: redis.url, REDIS_PREFIX: 'page', DATABASE_URL: database.url };
     nodes = await Nodes.start(2, { ...env, DEMO_CONTROL_URL: await control.listen(cleanup) }, cleanup);
-    control.actions = actions({ nodes, database }, redis, cleanup, 2_000);
+    // In the demo, voucher 1 belongs to the examples at /api.
+    await sql.query('ALTER TABLE seckill_voucher AUTO_INCREMENT = 2');
+    control.actions = actions(control, { nodes, database }, redis, cleanup, 2_000);
   });
 
   afterAll(() => cleanup.run());
@@ -64,8 +65,9 @@ describeWithServers("The sale's page", () => {
       await page.locator('#top').getByText('Users are arriving').waitFor();
       await storyOf(page).getByText('Users are arriving: the gate decides').waitFor();
       await storyOf(page)
-        .getByText(/^Voucher 1 is on sale: [\d,]+ of 2,000 left$/)
+        .getByText(/^Voucher 2 is on sale: [\d,]+ of 2,000 left$/)
         .waitFor();
+      await storyOf(page).getByText('The gate lets buyers of voucher 2 in').waitFor();
       await page.getByRole('heading', { name: /^[1-9][\d,]* sold · [\d,]+ left$/ }).waitFor();
       await page.getByText(/^✓ The books balance: [1-9][\d,]* orders \+ [\d,]+ in stock = 2,000/).waitFor();
       for (const figure of ['Orders a second', 'Turned away a second', 'In the queue', 'Wait for a lock']) {
@@ -81,7 +83,7 @@ describeWithServers("The sale's page", () => {
           .waitFor();
       }
       expect(await page.locator('#books path.sum').getAttribute('d')).toMatch(/^M[\d.]+,12L[^M]+$/);
-      await storyOf(page).getByText('The burst for voucher 1 has stopped after its 15 s').waitFor({ timeout: 40_000 });
+      await storyOf(page).getByText('The burst for voucher 2 has stopped after its 15 s').waitFor({ timeout: 40_000 });
       expect(await page.locator('#top').textContent()).not.toContain('Users are arriving');
     });
 
@@ -146,7 +148,6 @@ describeWithServers("The sale's page", () => {
         .getByText(/^node-2 was .*killed/)
         .waitFor();
       await storyOf(page).getByText('node-2 was killed without warning').waitFor();
-      await storyOf(page).getByText('node-2 was already killed').waitFor();
       await ofNode2.getByText('No connection: trying again …').waitFor();
       await rowOf(page, 'node-2').getByText('gone').waitFor();
       expect(await page.getByRole('button', { name: 'Kill node-2' }).count()).toBe(0);
@@ -155,27 +156,111 @@ describeWithServers("The sale's page", () => {
       await page.getByRole('button', { name: 'Kill node-2' }).waitFor();
       await ofNode2.getByText('Live from node-2').waitFor();
       await storyOf(ofNode2).getByText('node-2 is back, and this page is live again').waitFor();
+      await storyOf(ofNode2).getByText('node-2 has restarted').waitFor();
+      expect(await storyOf(ofNode2).getByText('node-2 was killed').count()).toBe(1);
       expect(errors).not.toHaveBeenCalled();
       expect(await browser.takeProblems()).toContainEqual(expect.stringContaining('page/live'));
     });
 
-    test('keeps working after Redis restarts', async () => {
+    test('tells every viewer that Redis has restarted, and keeps working', async () => {
       const voucherId = await newSale({ nodes, database }, 20);
-      const page = await open();
-      await storyOf(page).getByText('The gate lets buyers').waitFor();
-      const witness = newRedis(redis.url);
-      await once(witness, 'ready');
-      const killed = once(witness, 'close');
+      const [page, other] = [await open(), await open({}, [nodes.urls[1] ?? ''])];
       await page.getByRole('button', { name: 'Restart Redis' }).click();
-      await storyOf(page).getByText('Redis was killed and is restarting: locks wait for it').waitFor();
-      await killed;
-      witness.disconnect();
+      for (const story of [storyOf(page), storyOf(other)]) {
+        await story.getByText('Redis was killed without warning').waitFor();
+        await story.getByText('Redis has restarted').waitFor();
+        await story.getByText('Redis and the database answer').waitFor();
+      }
       const buy = { method: 'POST', headers: { 'x-user-id': '7' } };
       const isSold = async () =>
         (await fetch(`${nodes.urls[1]}/voucher-order/seckill/${voucherId}/queued`, buy)).status === 202;
       await waitFor(isSold);
       await page.getByText('✓ The books balance: 1 orders + 19 in stock = 20').waitFor();
-      expect(await rowOf(page, 'node-2').getByText('gone').count()).toBe(0);
+      expect(await storyOf(page).textContent()).not.toContain('is gone');
+    });
+
+    test('tells of an outage of Redis that is over before the next poll', async () => {
+      const page = await open();
+      await rowOf(page, 'node-2').waitFor();
+      const admin = newRedis(redis.url);
+      await admin.client('KILL', 'TYPE', 'PUBSUB').finally(() => admin.disconnect());
+      await storyOf(page).getByText('Redis and the database answer').waitFor();
+      expect(await storyOf(page).locator('span').nth(1).innerText()).toBe('Redis doesn’t answer');
+    });
+
+    test('gives a node time to reconnect to Redis before it counts as gone', async () => {
+      const page = await browser.newPage();
+      /** Each letter is half a second: Redis is `a`way, node-`1` reports, or `b`oth nodes do. */
+      const play = (points: string) =>
+        page.evaluate(`import('./page/figures.js').then(({ Figures }) => {
+          const figures = new Figures();
+          for (const point of '${points}') {
+            for (const name of { a: [], 1: ['node-1'], b: ['node-1', 'node-2'] }[point]) figures.onReport({ name });
+            figures.add({ away: point === 'a' ? ['Redis'] : undefined });
+          }
+          return figures.nodes.get('node-2').isGone;
+        })`);
+      await page.goto(nodes.urls[0] ?? '');
+      expect(await play(`bba${'1'.repeat(14)}`)).toBe(false);
+      expect(await play(`bba${'1'.repeat(15)}`)).toBe(true);
+      expect(await play(`bb${'1'.repeat(5)}`)).toBe(true);
+    });
+
+    test('keeps the times of earlier events after a reload, and claims none for what it finds', async () => {
+      const voucherId = await database.newVoucher(3);
+      control.tell('An old event');
+      const page = await open({ timezoneId: 'UTC' });
+      const lineOf = (words: string) => storyOf(page).locator('p', { hasText: words }).locator('time');
+      const time = await lineOf('An old event').innerText();
+      await page.clock.setSystemTime(Date.now() + 3_600_000);
+      await page.reload();
+      expect(await lineOf('An old event').innerText()).toBe(time);
+      expect(await lineOf(`Voucher ${voucherId} is on sale`).innerText()).toMatch(/^by [\d:]{8}$/);
+      await sql.query('UPDATE seckill_voucher SET stock = 0, total = 0 WHERE id = ?', [voucherId]);
+      expect(await lineOf(`Voucher ${voucherId} is sold out`).innerText()).toMatch(/^[\d:]{8}$/);
+    });
+
+    test('starts a sale while the first node is still starting', async () => {
+      const starting = { pid: 1, books: () => Promise.reject(new Error('ECONNREFUSED')) } as unknown as SaleNode;
+      const voucherId = await newSale({ nodes: new Nodes([starting, ...nodes.all]), database }, 7);
+      expect(await nodes.all[0]?.books(voucherId)).toMatchObject({ gate: 'open', gateStock: 7 });
+    });
+
+    test('says nothing of the gate in a burst without the queue', async () => {
+      const page = await open();
+      await page.getByRole('button', { name: 'Burst without the queue' }).click();
+      await storyOf(page).getByText('each request takes a lock').waitFor();
+      await storyOf(page).locator('p').first().getByText('has stopped after its 15 s').waitFor({ timeout: 60_000 });
+      const [burst] = (await storyOf(page).innerText()).split('each request takes a lock');
+      expect(burst).toContain('is on sale');
+      expect(burst).not.toContain('gate');
+    });
+
+    test('stays live in eight tabs, whose buttons work, also when the tab with the stream closes', async () => {
+      const first = await open();
+      const tabs = [first];
+      while (tabs.length < 8) {
+        const tab = await first.context().newPage();
+        await tab.goto(first.url());
+        await tab.getByText(/^Live from /).waitFor();
+        tabs.push(tab);
+      }
+      await first.getByRole('button', { name: 'Restart Redis' }).click();
+      await first.locator('#top').getByText('Redis was killed').waitFor();
+      await storyOf(first).getByText('Redis and the database answer').waitFor();
+      await tabs.pop()?.goto('about:blank');
+      const voucherId = await database.newVoucher(4);
+      for (const tab of tabs) {
+        await storyOf(tab).getByText(`Voucher ${voucherId} is on sale`).waitFor();
+        expect(await storyOf(tab).textContent()).not.toContain('lost its node');
+      }
+    });
+
+    test('says so when a button gets no response', async () => {
+      const page = await open();
+      await page.route('**/page/wishes', () => {});
+      await page.getByRole('button', { name: 'Start the burst' }).click();
+      expect(await page.locator('#top').getByText('No response').innerText()).toContain('try again');
     });
 
     test('says that the sale is unknown without the database, and blames no node when Redis fails too', async () => {

@@ -27,10 +27,13 @@ describeWithMariadb('the flash sale', () => {
   afterEach(() => void jest.restoreAllMocks());
 
   describe.each([...routes, '/queued'])('POST /voucher-order/seckill/:voucherId%s responds with 400', (route) => {
-    test.each([undefined, 'abc', '07', '1.5', '1e3', '0', '-1', '9007199254740993'])('for the user id %s', async (user) => {
-      const message = 'x-user-id must be a positive integer. Send this header, or click Authorize at /api';
-      expect(await app.buy(1, route, user)).toMatchObject({ status: 400, message });
-    });
+    test.each([undefined, 'abc', '07', '1.5', '1e3', '0', '-1', '9007199254740993'])(
+      'for the user id %s',
+      async (user) => {
+        const message = 'x-user-id must be a positive integer. Send this header, or click Authorize at /api';
+        expect(await app.buy(1, route, user)).toMatchObject({ status: 400, message });
+      },
+    );
 
     test.each(['abc', '07', '0'])('for the voucher id %s', async (voucherId) => {
       const message = 'voucherId must be a positive integer';

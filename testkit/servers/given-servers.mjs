@@ -74,7 +74,10 @@ export async function deleteKeys(redisUrl, name) {
  * @param {string} name unique to this run
  */
 export async function dropDatabases(serverUrl, name) {
-  for (const { found } of await queryServer(serverUrl, 'SELECT schema_name AS found FROM information_schema.schemata')) {
+  for (const { found } of await queryServer(
+    serverUrl,
+    'SELECT schema_name AS found FROM information_schema.schemata',
+  )) {
     if (found.startsWith(name)) await queryServer(serverUrl, `DROP DATABASE ${found}`);
   }
 }

@@ -1,10 +1,12 @@
 import { find } from './elements.js';
-import { tell } from './story.js';
+import { tellNews } from './story.js';
 
-/** A reply soon stops being true, so only the story keeps it, with its time. */
+/** A reply soon stops being true. The story keeps what happened, with its time. */
 const REPLY_MS = 6_000;
+/** Without a limit, a request that waits for a connection would kill a node long after the click. */
+const TIMEOUT_MS = 5_000;
 
-/** Sends the action of a pressed button to the server, and shows the reply near the button and in the story. */
+/** Sends the action of a pressed button to the server, and shows the reply near the button. */
 export function listenToButtons() {
   document.addEventListener('click', ({ target }) => {
     const button = /** @type {Element} */ (target).closest('button');
@@ -18,7 +20,6 @@ function show(reply, place) {
   const words = document.createTextNode(reply);
   find('.reply', place).replaceChildren(words);
   setTimeout(() => words.remove(), REPLY_MS);
-  tell(reply);
 }
 
 /** @param {DOMStringMap} dataset @returns {Promise<string>} */
@@ -26,9 +27,16 @@ async function send({ action, detail }) {
   try {
     const headers = { 'content-type': 'application/json' };
     const body = JSON.stringify({ wish: action, detail });
-    const response = await fetch('page/wishes', { method: 'POST', headers, body });
-    return (await response.json()).message;
+    const response = await fetch('page/wishes', {
+      method: 'POST',
+      headers,
+      body,
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    });
+    const { message, news } = await response.json();
+    tellNews(news);
+    return message;
   } catch {
-    return 'No response: try again in a few seconds';
+    return 'No response: try again in a few seconds, or with fewer tabs of this app';
   }
 }

@@ -6,6 +6,8 @@ export const POINTS = 100;
 /** A node counts as gone after this many points without a report, and is removed after `FORGOTTEN` points. */
 const GONE = 5;
 const FORGOTTEN = 120;
+/** After an outage of Redis, each node reconnects in its own time, so its silence doesn't count for this many points. */
+const RECONNECTING = 10;
 
 /** One node, as its reports describe it. */
 class Node {
@@ -52,6 +54,8 @@ export class Figures {
   points = [];
   /** The number of points since the last report of any node. */
   silence = 0;
+  /** The number of points since Redis was away. */
+  sinceOutage = Infinity;
 
   /** @param {NodeReport} report */
   onReport(report) {
@@ -62,10 +66,11 @@ export class Figures {
   }
 
   /** @param {SaleReport} sale */
-  add({ books }) {
+  add({ books, away }) {
     const nodes = [...this.nodes.values()];
+    this.sinceOutage = away?.includes('Redis') ? 0 : this.sinceOutage + 1;
     // Reports travel through Redis, so silence means nothing while even this page's node is silent.
-    if (this.silence++ < 2) for (const node of nodes) node.silence++;
+    if (this.silence++ < 2 && this.sinceOutage > RECONNECTING) for (const node of nodes) node.silence++;
     const sum = (/** @type {Parameters<Node['rate']>[0]} */ count) =>
       nodes.reduce((total, node) => total + node.rate(count), 0);
     // Keep the last count of reservations while Redis is unreachable.

@@ -1,6 +1,7 @@
 import { Injectable, ServiceUnavailableException } from '@nestjs/common';
 import { AppConfig } from '../config/app-config.js';
 import type { ActionDto } from './action.dto.js';
+import type { News, Reply } from './reports.js';
 
 const NO_DEMO = 'The demo is not running. Start it with npm run demo -- --open';
 /** The page's reports wait for the news. */
@@ -12,23 +13,25 @@ export class DemoControl {
   constructor(private readonly config: AppConfig) {}
 
   /** @throws ServiceUnavailableException without a demo. */
-  async send(action: ActionDto, signal?: AbortSignal): Promise<{ message: string }> {
+  send(action: ActionDto): Promise<Reply> {
+    return this.ask({ method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(action) });
+  }
+
+  /** Undefined without a demo. */
+  readNews(): Promise<readonly News[] | undefined> {
+    return this.ask({ signal: AbortSignal.timeout(NEWS_TIMEOUT_MS) }).then(
+      ({ news }) => news,
+      () => undefined,
+    );
+  }
+
+  private async ask(request: RequestInit): Promise<Reply> {
     const { DEMO_CONTROL_URL } = this.config;
     if (!DEMO_CONTROL_URL) throw new ServiceUnavailableException(NO_DEMO);
-    const headers = { 'content-type': 'application/json' };
     try {
-      const response = await fetch(DEMO_CONTROL_URL, { method: 'POST', headers, body: JSON.stringify(action), signal });
-      return (await response.json()) as { message: string };
+      return (await (await fetch(DEMO_CONTROL_URL, request)).json()) as Reply;
     } catch (cause) {
       throw new ServiceUnavailableException(NO_DEMO, { cause });
     }
-  }
-
-  /** What only the demo knows, such as how its last burst ended. Undefined without a demo. */
-  readNews(): Promise<string | undefined> {
-    return this.send({ wish: 'news' }, AbortSignal.timeout(NEWS_TIMEOUT_MS)).then(
-      ({ message }) => message,
-      () => undefined,
-    );
   }
 }

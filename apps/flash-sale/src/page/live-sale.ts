@@ -7,6 +7,7 @@ import { BooksService, type StoredSale } from '../queued/books.service.js';
 import { SaleRedis } from '../queued/sale-redis.js';
 import { DemoControl } from './demo-control.js';
 import type { SaleReport } from './reports.js';
+import { ShownSale } from './shown-sale.js';
 
 const POLL_INTERVAL_MS = 500;
 
@@ -15,8 +16,11 @@ export class LiveSale {
   /** One stream for all viewers. It polls only while there is a viewer. */
   readonly events: Observable<MessageEvent>;
   private pendingQuery?: Promise<StoredSale | undefined>;
+  /** Whether Redis has closed the connection since the last report. A restart can be over between two polls. */
+  private hasLostRedis = false;
 
   constructor(
+    private readonly shown: ShownSale,
     private readonly books: BooksService,
     private readonly redis: SaleRedis,
     private readonly config: AppConfig,
@@ -35,10 +39,12 @@ export class LiveSale {
   /** Streams the reports of all nodes. A subscribed connection can't send commands, so this opens its own. */
   private subscribeToNodes(): Observable<MessageEvent> {
     return new Observable((viewers) => {
+      this.hasLostRedis = false;
       const redis = this.redis.client.duplicate();
       redis.on('error', () => undefined); // the first connection logs it
       redis.on('ready', () => void redis.subscribe(this.redis.key('nodes')).catch(() => undefined));
       redis.on('message', (_, data) => viewers.next({ type: 'node', data }));
+      redis.on('close', () => (this.hasLostRedis ||= !viewers.closed));
       return () => redis.disconnect();
     });
   }
@@ -49,25 +55,26 @@ export class LiveSale {
     // Asks both servers at once, because the page takes 5 s of silence for the loss of its node.
     const [pong, sale] = await Promise.all([
       withTimeLimit(this.redis.client.ping()).catch(() => undefined),
-      this.readNewest().catch(() => undefined),
+      this.readShown().catch(() => undefined),
     ]);
-    if (!sale) return { ...report, away: pong ? ['The database'] : ['Redis', 'The database'] };
-    const hasRedis = sale.books ? 'gate' in sale.books : pong !== undefined;
+    const hasRedis = !this.hasLostRedis && (sale?.books ? 'gate' in sale.books : pong !== undefined);
+    this.hasLostRedis = false;
+    if (!sale) return { ...report, away: hasRedis ? ['The database'] : ['Redis', 'The database'] };
     return { ...report, ...sale, away: hasRedis ? undefined : ['Redis'] };
   }
 
-  private async readNewest(): Promise<Pick<SaleReport, 'books' | 'beginsAt' | 'endedAt'>> {
+  private async readShown(): Promise<Pick<SaleReport, 'books' | 'beginsAt' | 'endedAt'>> {
     // A query keeps its connection after the time limit, so a new one for each poll would fill the pool.
-    const query = (this.pendingQuery ??= this.books.queryNewest());
+    const query = (this.pendingQuery ??= this.shown.query());
     await withTimeLimit(Promise.allSettled([query]));
     this.pendingQuery = undefined;
     const sale = await query;
     if (!sale) return {};
     const books = await this.books.addGateIfAvailable(sale);
-    const newest = sale.voucher;
+    const { begin, end } = sale.voucher;
     const now = new Date();
-    const beginsAt = now < newest.begin ? newest.begin.getTime() : undefined;
-    const endedAt = now >= newest.end ? newest.end.getTime() : undefined;
+    const beginsAt = now < begin ? begin.getTime() : undefined;
+    const endedAt = now >= end ? end.getTime() : undefined;
     return { books, beginsAt, endedAt };
   }
 }
