@@ -53,7 +53,7 @@ describeWithRedisServer('While Redis is down, the dashboard page', () => {
       const page = await openLocks(browser, url + hash);
       await page.getByRole('button', { name }).click();
       // Redis stops responding once the action has begun.
-      const target = (kind === 'lock' ? locks : coreOf(locks as never).taskControl) as unknown as Actions;
+      const target = (kind === 'lock' ? locks : coreOf(locks).taskControl) as unknown as Actions;
       const act = target[method].bind(target);
       jest.spyOn(target, method).mockImplementation(async (...args: unknown[]) => {
         redis.pause();

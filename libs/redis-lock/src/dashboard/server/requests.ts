@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { KEY_HEADER, type ActionRequest } from '../actions.js';
-import type { Problem, TaskRow } from '../frames.js';
+import type { ActionReason, TaskRow } from '../frames.js';
 import { parseJson } from '../../shared/parse-json.js';
 
 /** An error that is sent to the page with its status, its message, and the reason that the page translates. */
@@ -8,7 +8,7 @@ export class HttpError extends Error {
   constructor(
     readonly status: number,
     message: string,
-    readonly reason?: Problem['reason'],
+    readonly reason?: ActionReason,
   ) {
     super(message);
   }
