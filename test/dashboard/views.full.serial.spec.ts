@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { CronTime } from 'cron';
+import { MemoryLockStore } from 'nestjs-redis-lock';
 import type { Locator, Page } from 'playwright-core';
 import type { TaskRecord } from '../../libs/redis-lock/src/client/tasks/data/task-record.js';
 import { Schedule } from '../../libs/redis-lock/src/client/tasks/data/schedule.js';
@@ -110,6 +111,15 @@ describeWithRedis('The dashboard', () => {
       await locks.pauseTask('report', { by: 'eve' });
       await page.getByText('by eve').waitFor();
       expect(await page.locator('.outcome').innerText()).toBe('');
+    });
+
+    test('shows tasks as current on a custom store that cannot list its locks', async () => {
+      const store = Object.assign(new MemoryLockStore(), { admin: undefined }) as never;
+      const { url, locks } = await fixture.server({ imports: [dashboard()], lock: { connection: undefined, store } });
+      await locks.runTask(dailyTask(fixture, locks, 'report').name);
+      const page = await openLocks(browser, `${url}/locks#/tasks`);
+      await page.getByText('Could not list the locks').waitFor();
+      expect(await textOf(page.locator('.tasks:not(.stale) tbody', { hasText: 'UTC' }))).toMatch(/ in 1\dh.* Done in /);
     });
 
     describeWithRedisServer('on a private Redis', () => {

@@ -16,9 +16,9 @@ export interface Ui {
   readonly redraw: () => void;
 }
 
-/** Whether the page can read the tasks. If it can't read the locks, the server reports only that problem. */
+/** Whether the page can read the tasks. A problem of the store is reported only once, for the locks. */
 export function knowsTasks({ state, connection }: Ui): boolean {
-  return connection.isLive && !state.problems.some(({ unread }) => unread !== undefined);
+  return connection.isLive && !state.problems.some(({ unread, reason }) => unread === 'tasks' || (unread && reason));
 }
 
 /** Whether the page has an up-to-date list of all locks, so that a lock that isn't in it is free. */

@@ -200,7 +200,9 @@ export class LiveFeed {
 
   private problems(): readonly Problem[] {
     const { lockPoller, tasks, client } = this;
-    if (lockPoller.problem) return [lockPoller.problem];
-    return [...coreOf(client).engine.health.problems(), ...(tasks.problem ? [tasks.problem] : [])];
+    // An outage is reported once. But a custom store may be unable to list locks, and still have tasks.
+    if (lockPoller.problem?.reason) return [lockPoller.problem];
+    const others = lockPoller.problem ? [lockPoller.problem] : coreOf(client).engine.health.problems();
+    return [...others, ...(tasks.problem ? [tasks.problem] : [])];
   }
 }
