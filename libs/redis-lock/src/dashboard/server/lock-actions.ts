@@ -24,10 +24,12 @@ export async function endCooldown(
   { key, restMs: seenMs }: CooldownRequest,
   by: string,
 ): Promise<CooldownResponse> {
+  const askedAt = performance.now();
   const { holders, restMs } = await client.inspect(key);
   if (holders.length > 0 || restMs === undefined || restMs > seenMs + MARGIN_MS) return { isEnded: false };
   // A cooldown that is nearly over could end before the command arrives, which would then hit the next holder.
-  if (restMs > MARGIN_MS) await client.forceRelease(key, { by });
-  else await sleep(restMs);
+  const leftMs = restMs - (performance.now() - askedAt);
+  if (leftMs > MARGIN_MS) await client.forceRelease(key, { by });
+  else await sleep(Math.max(0, leftMs));
   return { isEnded: true };
 }
