@@ -1,5 +1,3 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Child } from '../../testkit/child.mjs';
 import { root } from '../../testkit/run.mjs';
@@ -50,17 +48,4 @@ describeWithServers('The demo with --open', () => {
       DEMO_TIMEOUT_MS,
     );
   });
-
-  test(
-    'prints nothing on Ctrl-C after its database has died',
-    async () => {
-      const { stdout } = await promisify(execFile)('pgrep', ['-P', String(demo.pid), 'mariadbd|mysqld']);
-      process.kill(Number(stdout), 'SIGKILL');
-      demo.output = '';
-      demo.kill('SIGINT');
-      await demo.stop(60_000);
-      expect([demo.ending, demo.output]).toEqual([expect.stringMatching(/^code 1(30|43)$/), '']);
-    },
-    DEMO_TIMEOUT_MS,
-  );
 });

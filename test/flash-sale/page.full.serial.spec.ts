@@ -188,6 +188,20 @@ describeWithServers("The sale's page", () => {
       expect(await storyOf(page).locator('span').nth(1).innerText()).toBe('Redis doesn’t answer');
     });
 
+    test('dates an outage by its start, also if the node finds out only after the restart', async () => {
+      const page = await browser.newPage();
+      const at = Date.now();
+      const news = [{ id: 1, at: at - 60_000, message: 'Redis has restarted' }];
+      const reports = [{ news }, { news, away: ['Redis'], awayForMs: 600_000 }, { news }];
+      const body = reports.map((report) => `event: sale\ndata: ${JSON.stringify(report)}\n\n`).join('');
+      await page.route('**/page/live', (route) => route.fulfill({ body, contentType: 'text/event-stream' }), {
+        times: 1,
+      });
+      await page.goto(nodes.urls[0] ?? '');
+      await storyOf(page).getByText('Redis and the database answer').waitFor();
+      expect(await storyOf(page).innerText()).toMatch(/database answer[^]*has restarted[^]*doesn’t answer/);
+    });
+
     test('gives a node time to reconnect to Redis before it counts as gone', async () => {
       const page = await browser.newPage();
       /** Each letter is half a second: Redis is `a`way, node-`1` reports, or `b`oth nodes do. */
@@ -260,7 +274,7 @@ describeWithServers("The sale's page", () => {
       const page = await open();
       await page.route('**/page/wishes', () => {});
       await page.getByRole('button', { name: 'Start the burst' }).click();
-      expect(await page.locator('#top').getByText('No response').innerText()).toContain('try again');
+      expect(await page.locator('#top').getByText('No response').innerText()).toContain('many tabs');
     });
 
     test('says that the sale is unknown without the database, and blames no node when Redis fails too', async () => {

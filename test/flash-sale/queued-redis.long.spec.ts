@@ -51,6 +51,23 @@ describeWithServers('The queued route, when Redis fails,', () => {
     }
   });
 
+  test('keeps asking a Redis that is loading its data, however long Redis expects that to take', async () => {
+    const proxy = await Network.to(sale.redis.port);
+    const fields = 'rdb_bgsave_in_progress:0\r\nrdb_last_save_time:';
+    const loading = 'loading:1\r\nloading_eta_seconds:999\r\n'.padEnd(fields.length, '#');
+    let replies = 0;
+    // At ioredis's own pace, these replies would outlast `waitFor`.
+    proxy.rewrite(fields, () => (++replies <= 4 ? loading : fields));
+    const connection = new SaleRedis(readConfig({ REDIS_URL: proxy.url, DATABASE_URL: sale.mariadb.url }));
+    try {
+      await waitFor(() => connection.runId !== '');
+      expect(replies).toBe(5);
+    } finally {
+      connection.onApplicationShutdown();
+      proxy.close();
+    }
+  });
+
   test('sells nothing after a restart with data until the gate has been checked against the database', async () => {
     const voucherId = await sale.newVoucher({ stock: 3 });
     const { orderId } = (await sale.buy(voucherId, 7)).body;

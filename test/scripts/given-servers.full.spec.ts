@@ -129,6 +129,17 @@ describeWithServers("On another project's servers", () => {
     expect(demo.output).not.toMatch(/^ +at /m);
   }, 180_000);
 
+  test('the demo ends without an error after its private database has died', async () => {
+    setEnv({ REDIS_URL: redisUrl() });
+    const errors: unknown[] = [];
+    const demo = new Cleanup((error) => errors.push(error));
+    const { name, database } = await startServers(demo, () => {});
+    await (await createDatabase(database.url, name, demo)).rows('SELECT 1');
+    await (database as MariadbServer).kill();
+    await demo.run();
+    expect(errors).toEqual([]);
+  }, 180_000);
+
   test('a postgres:// URL gives the tests and the demo a private server', async () => {
     const env = { DATABASE_URL: `postgres://shop:${PASSWORD}@127.0.0.1:${await freePort()}/shop` };
     const notice = "DATABASE_URL isn't a mysql:// URL, so a private server is used instead.";

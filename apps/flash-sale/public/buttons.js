@@ -3,22 +3,25 @@ import { tellNews } from './story.js';
 
 /** A reply soon stops being true. The story keeps what happened, with its time. */
 const REPLY_MS = 6_000;
-/** Without a limit, a request that waits for a connection would kill a node long after the click. */
-const TIMEOUT_MS = 5_000;
+/** After this long, the page says that it is still waiting. */
+const SLOW_MS = 2_000;
 
 /** Sends the action of a pressed button to the server, and shows the reply near the button. */
 export function listenToButtons() {
   document.addEventListener('click', ({ target }) => {
     const button = /** @type {Element} */ (target).closest('button');
     const place = button?.closest('section');
-    if (button && place) void send(button.dataset).then((reply) => show(reply, place));
+    if (button && place) void press(button, find('.reply', place));
   });
 }
 
-/** @param {string} reply @param {Element} place */
-function show(reply, place) {
-  const words = document.createTextNode(reply);
-  find('.reply', place).replaceChildren(words);
+/** @param {HTMLButtonElement} button @param {Element} reply */
+async function press(button, reply) {
+  const waiting = 'No response yet. If many tabs of this app are open, close some';
+  const timer = setTimeout(() => reply.replaceChildren(waiting), SLOW_MS);
+  const words = document.createTextNode(await send(button.dataset));
+  clearTimeout(timer);
+  reply.replaceChildren(words);
   setTimeout(() => words.remove(), REPLY_MS);
 }
 
@@ -27,16 +30,11 @@ async function send({ action, detail }) {
   try {
     const headers = { 'content-type': 'application/json' };
     const body = JSON.stringify({ wish: action, detail });
-    const response = await fetch('page/wishes', {
-      method: 'POST',
-      headers,
-      body,
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    });
+    const response = await fetch('page/wishes', { method: 'POST', headers, body });
     const { message, news } = await response.json();
     tellNews(news);
     return message;
   } catch {
-    return 'No response: try again in a few seconds, or with fewer tabs of this app';
+    return 'No response: try again in a few seconds';
   }
 }

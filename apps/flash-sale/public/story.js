@@ -27,7 +27,8 @@ let queuedVoucherId;
 export function tellStory({ nodes }, sale) {
   tellNews(sale.news);
   update('connection', known.get('connection') && `${sale.node} is back, and this page is live again`);
-  update('servers', describeOutage(sale) ?? (known.get('servers') && 'Redis and the database answer'));
+  const servers = describeOutage(sale) ?? (known.get('servers') && 'Redis and the database answer');
+  update('servers', servers, { agoMs: sale.awayForMs });
   for (const [name, node] of nodes) {
     update(`node ${name}`, node.isGone ? `${name} is gone` : node.wasGone ? `${name} is back` : undefined);
   }
@@ -51,8 +52,9 @@ function tellSale(sale) {
   const { voucherId, total, gate, reserved } = books;
   const schedule = describeSchedule(sale);
   const left = countLeft(books);
+  const figures = `: ${text(left)} of ${text(total)} left`;
   if (schedule) update('sale', schedule);
-  else if (left > 0) update('sale', `Voucher ${voucherId} is on sale`, `: ${text(left)} of ${text(total)} left`);
+  else if (left > 0) update('sale', `Voucher ${voucherId} is on sale`, { figures });
   else update('sale', `Voucher ${voucherId} is sold out`);
   const topic = `books ${voucherId}`;
   update(topic, describeFault(books) ? 'The books are broken' : known.get(topic) && 'The books balance again');
@@ -75,9 +77,12 @@ export function tellLostConnection() {
  *
  * @param {string} topic
  * @param {string | undefined} message
- * @param {string} [figures] appended to the message; a change in them alone isn't worth a line
+ * @param {object} [options]
+ * @param {string} [options.figures] appended to the message; a change in them alone isn't worth a line
+ * @param {number | undefined} [options.agoMs] how long ago it happened
  */
-function update(topic, message, figures = '') {
-  if (message && message !== known.get(topic)) addLine(message + figures, { isLate: !isWatching });
+function update(topic, message, { figures = '', agoMs = 0 } = {}) {
+  if (message && message !== known.get(topic))
+    addLine(message + figures, { at: Date.now() - agoMs, isLate: !isWatching });
   known.set(topic, message);
 }

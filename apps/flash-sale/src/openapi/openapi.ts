@@ -29,7 +29,7 @@ function introduction({ DEMO_CONTROL_URL, REDIS_PREFIX }: AppConfig): string {
     'The example app of nestjs-redis-lock. Each group of routes shows one use of a lock.',
     ...(DEMO_CONTROL_URL
       ? [
-          "The demo has stocked voucher 1 and product 1 for the examples. The sale's page shows that voucher when you order it.",
+          "The demo has stocked voucher 1 and product 1 for the examples. Between bursts, your order shows on the sale's page.",
         ]
       : setUp),
     'To order a voucher, first click **Authorize** and enter a user id, such as 7. Then open the first route, and click ' +

@@ -16,8 +16,8 @@ export class LiveSale {
   /** One stream for all viewers. It polls only while there is a viewer. */
   readonly events: Observable<MessageEvent>;
   private pendingQuery?: Promise<StoredSale | undefined>;
-  /** Whether Redis has closed the connection since the last report. A restart can be over between two polls. */
-  private hasLostRedis = false;
+  /** When Redis closed the connection, if it has since the last report. A restart can be over between two polls. */
+  private lostRedisAt?: number;
 
   constructor(
     private readonly shown: ShownSale,
@@ -39,12 +39,14 @@ export class LiveSale {
   /** Streams the reports of all nodes. A subscribed connection can't send commands, so this opens its own. */
   private subscribeToNodes(): Observable<MessageEvent> {
     return new Observable((viewers) => {
-      this.hasLostRedis = false;
+      this.lostRedisAt = undefined;
       const redis = this.redis.client.duplicate();
       redis.on('error', () => undefined); // the first connection logs it
       redis.on('ready', () => void redis.subscribe(this.redis.key('nodes')).catch(() => undefined));
       redis.on('message', (_, data) => viewers.next({ type: 'node', data }));
-      redis.on('close', () => (this.hasLostRedis ||= !viewers.closed));
+      redis.on('close', () => {
+        if (!viewers.closed) this.lostRedisAt ??= Date.now();
+      });
       return () => redis.disconnect();
     });
   }
@@ -57,10 +59,11 @@ export class LiveSale {
       withTimeLimit(this.redis.client.ping()).catch(() => undefined),
       this.readShown().catch(() => undefined),
     ]);
-    const hasRedis = !this.hasLostRedis && (sale?.books ? 'gate' in sale.books : pong !== undefined);
-    this.hasLostRedis = false;
-    if (!sale) return { ...report, away: hasRedis ? ['The database'] : ['Redis', 'The database'] };
-    return { ...report, ...sale, away: hasRedis ? undefined : ['Redis'] };
+    const awayForMs = this.lostRedisAt && Date.now() - this.lostRedisAt;
+    this.lostRedisAt = undefined;
+    const hasRedis = awayForMs === undefined && (sale?.books ? 'gate' in sale.books : pong !== undefined);
+    if (!sale) return { ...report, away: hasRedis ? ['The database'] : ['Redis', 'The database'], awayForMs };
+    return { ...report, ...sale, away: hasRedis ? undefined : ['Redis'], awayForMs };
   }
 
   private async readShown(): Promise<Pick<SaleReport, 'books' | 'beginsAt' | 'endedAt'>> {

@@ -4,7 +4,7 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { OpenStreams } from '../http/open-streams.js';
 import { AppConfig } from '../config/app-config.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
-import { retryStrategy } from '../redis/retry-strategy.js';
+import { reconnectOptions } from '../redis/reconnect-options.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import { BooksService } from './books.service.js';
 import { ClosedGate } from './closed-gate.js';
@@ -27,7 +27,7 @@ import { SaleRedisModule } from './sale-redis.module.js';
       name: ORDERS,
       inject: [AppConfig],
       useFactory: ({ REDIS_URL, REDIS_PREFIX }: AppConfig) => ({
-        connection: { url: REDIS_URL, retryStrategy },
+        connection: { url: REDIS_URL, ...reconnectOptions },
         prefix: `${REDIS_PREFIX}:{sale}`,
         defaultJobOptions,
       }),

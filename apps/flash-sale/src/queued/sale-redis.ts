@@ -1,7 +1,7 @@
 import { Injectable, Logger, type OnApplicationShutdown } from '@nestjs/common';
 import { Redis } from 'ioredis';
 import { AppConfig } from '../config/app-config.js';
-import { retryStrategy } from '../redis/retry-strategy.js';
+import { reconnectOptions } from '../redis/reconnect-options.js';
 import { scripts } from './gate.scripts.js';
 
 /** The Redis connection for the gates and the reservations. */
@@ -18,7 +18,7 @@ export class SaleRedis implements OnApplicationShutdown {
     this.prefix = `${REDIS_PREFIX}:{sale}`;
     this.client = new Redis(REDIS_URL, {
       scripts,
-      retryStrategy,
+      ...reconnectOptions,
       // Commands in flight fail when the connection breaks. By default ioredis resends them, so they could run twice.
       maxRetriesPerRequest: 0,
       commandTimeout: 2_000,

@@ -1,7 +1,7 @@
 import { Global, Logger, Module, type OnApplicationShutdown } from '@nestjs/common';
 import { Redis } from 'ioredis';
 import { AppConfig } from '../config/app-config.js';
-import { retryStrategy } from './retry-strategy.js';
+import { reconnectOptions } from './reconnect-options.js';
 
 /** The connection for the app's own data in Redis. Its keys start with REDIS_PREFIX. */
 @Global()
@@ -11,7 +11,7 @@ import { retryStrategy } from './retry-strategy.js';
       provide: Redis,
       inject: [AppConfig],
       useFactory: ({ REDIS_URL, REDIS_PREFIX }: AppConfig) =>
-        new Redis(REDIS_URL, { keyPrefix: `${REDIS_PREFIX}:`, retryStrategy }),
+        new Redis(REDIS_URL, { keyPrefix: `${REDIS_PREFIX}:`, ...reconnectOptions }),
     },
   ],
   exports: [Redis],
