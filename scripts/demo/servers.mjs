@@ -1,11 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import {
-  checkGivenServers,
-  deleteKeys,
-  dropDatabases,
-  explain,
-  queryServer,
-} from '../../testkit/servers/given-servers.mjs';
+import { checkGivenServers, deleteKeys, dropDatabases, explain } from '../../testkit/servers/given-servers.mjs';
+import { createDatabase } from '../../testkit/sale/database.mjs';
 import { startMariadb, startRedis } from '../../testkit/servers/index.mjs';
 
 /** @typedef {Awaited<ReturnType<typeof startServers>>} Servers */
@@ -37,8 +32,8 @@ export async function startServers(cleanup, tell) {
       }),
     );
   const tryDatabase = async (/** @type {string} */ url) => {
-    await queryServer(url, `CREATE DATABASE ${name}_check`);
-    removeLater('DATABASE_URL', 'databases', () => dropDatabases(url, name));
+    const check = await createDatabase(url, `${name}_check`, cleanup);
+    removeLater('DATABASE_URL', 'databases', () => dropDatabases(check.url, name));
   };
   const { redisUrl, databaseUrl } = await checkGivenServers({ tell, tryDatabase });
   if (redisUrl) removeLater('REDIS_URL', 'keys', () => deleteKeys(redisUrl, name));
