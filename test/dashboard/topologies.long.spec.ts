@@ -74,6 +74,18 @@ describeWithRedisServer('The dashboard shows the locks of other processes, and f
     ).toEqual(SHOWN_AND_RELEASED);
   });
 
+  test('that is in its cooldown on Redlock servers', async () => {
+    const nodes = await startNodes(3);
+    fixture.closeLater(async () => Promise.all(nodes.map(async (node) => node.stop())));
+    const lock = { connection: undefined, nodes: nodes.map(({ url }) => url), nodeTimeout: '5s' } as const;
+    const server = await fixture.server({ lock, imports: [dashboard({ actions: true })] });
+    await server.locks.run('report', () => undefined, { minHold: '10m' });
+    await waitFor(async () => (await server.locks.inspect('report')).holders.length === 0);
+    const request = { action: 'endCooldown', key: 'report', restMs: 600_000 };
+    expect((await server.post('/locks', request, { 'sec-fetch-site': 'same-origin' })).json).toEqual({ isEnded: true });
+    expect(await server.locks.run('report', () => 'ran', { wait: '10s' })).toBe('ran');
+  });
+
   test('as a user with only the permissions for locks and SCAN', async () => {
     const server = await fixture.ownRedis();
     await makeUser([server], 'locks', [...documentedPermissions(fixture.prefix), '+scan']);

@@ -114,7 +114,7 @@ describeWithRedis('The dashboard', () => {
     });
 
     test('shows tasks as current on a custom store that cannot list its locks', async () => {
-      const store = Object.assign(new MemoryLockStore(), { admin: undefined }) as never;
+      const store = Object.defineProperty(new MemoryLockStore(), 'admin', { value: undefined });
       const { url, locks } = await fixture.server({ imports: [dashboard()], lock: { connection: undefined, store } });
       await locks.runTask(dailyTask(fixture, locks, 'report').name);
       const page = await openLocks(browser, `${url}/locks#/tasks`);
