@@ -37,16 +37,20 @@ class Service {
   runs = 0;
 
   @Locked('invoice')
-  async locked(_session: Session, ms = 0): Promise<void> {
+  async locked(session: Session, ms = 0): Promise<void> {
+    session.advanceClusterTime();
     this.runs++;
     if (ms > 0) await new Promise((resolve) => setTimeout(resolve, ms));
   }
 
   @Locked('import', { maxHold: '10m' })
-  async importing(_session: Session): Promise<void> {}
+  async importing(session: Session): Promise<void> {
+    session.advanceClusterTime();
+  }
 
   @Idempotent('payment')
-  async once(_session: Session): Promise<void> {
+  async once(session: Session): Promise<void> {
+    session.advanceClusterTime();
     this.runs++;
   }
 }
