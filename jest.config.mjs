@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { SERVER_VERSIONS } from './testkit/servers/server-versions.mjs';
-import { SWC_OPTIONS } from './testkit/swc-options.mjs';
-import { SPECS_ON_VERSIONS } from './scripts/test/long-specs.mjs';
+import { SWC_OPTIONS } from './testkit/swc-options.ts';
+import { SPECS_ON_VERSIONS } from './scripts/test/long-specs.ts';
 
 const here = (/** @type {string} */ path) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -26,7 +26,7 @@ const common = {
     '^(\\.{1,2}/.*)\\.js$': '$1',
     '^nestjs-redis-lock$': here('libs/redis-lock/src/index.ts'),
     '^nestjs-redis-lock/(\\w+)$': here('libs/redis-lock/src/$1/index.ts'),
-    // A spec that needs both versions imports `ioredis5` and `ioredis6`. See testkit/switch-ioredis.mjs.
+    // A spec that needs both versions imports `ioredis5` and `ioredis6`. See testkit/switch-ioredis.ts.
     '^ioredis6$': ['node_modules/ioredis6', 'node_modules/ioredis'].map(here),
   },
   // Inline maps would more than double the text that each spec has to read and parse.

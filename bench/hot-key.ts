@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 // One hot key on three nodes: the same route with this library and with the peers. See README.md.
 import { parseArgs } from 'node:util';
-import { Cleanup, cleanUpOnSignals } from '../testkit/cleanup.mjs';
-import { setUp } from './lib/setup.mjs';
+import { Cleanup, cleanUpOnSignals } from '../testkit/cleanup.ts';
+import { setUp } from './lib/setup.ts';
 
 const cleanup = new Cleanup();
 cleanUpOnSignals(cleanup);
@@ -31,8 +31,8 @@ try {
   };
   await setUp({ ownLib: true });
   // What follows needs the packages.
-  const { measure } = await import('./hot-key/run.mjs');
-  const { rowsOf, textReport } = await import('./hot-key/report.mjs');
+  const { measure } = await import('./hot-key/run.ts');
+  const { rowsOf, textReport } = await import('./hot-key/report.ts');
   const rows = rowsOf(await measure(options, cleanup));
   await cleanup.run();
   process.stdout.write(`${textReport(rows, options)}\n`);

@@ -1,10 +1,10 @@
-// What scheduled tasks with `catchUp` and `attempts` cost between their ticks: `node bench/idle-tasks.mjs`, after
+// What scheduled tasks with `catchUp` and `attempts` cost between their ticks: `node bench/idle-tasks.ts`, after
 // `npm run build`. It starts a private Redis.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CronJob } from 'cron';
 import { Redis } from 'ioredis';
 import { createLockClient } from 'nestjs-redis-lock';
-import { startRedis } from '../testkit/servers/index.mjs';
+import { startRedis } from '../testkit/servers/index.ts';
 
 const TASKS = 1_000;
 const QUIET_S = 10;

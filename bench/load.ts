@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { npm, root } from '../testkit/run.mjs';
-import { median } from './lib/numbers.mjs';
+import { median } from './lib/numbers.ts';
 
 const { values } = parseArgs({
   options: {

@@ -1,22 +1,22 @@
 #!/usr/bin/env node
 // Measures every table of docs/benchmark.md, and writes the figures into the manual and the README, in both languages.
-// Arguments choose some of the parts: `node bench/page.mjs hot-key load`.
+// Arguments choose some of the parts: `node bench/page.ts hot-key load`.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { root } from './lib/options.mjs';
-import { setUp } from './lib/setup.mjs';
+import { root } from './lib/options.ts';
+import { setUp } from './lib/setup.ts';
 
 await setUp({ ownLib: true });
 // What follows needs the packages.
-const { rounded, writeTable } = await import('./lib/pages.mjs');
+const { rounded, writeTable } = await import('./lib/pages.ts');
 
 /** @type {Record<string, () => Promise<unknown>>} */
 const PARTS = {
   // It writes its own tables.
-  comparison: () => measure('run.mjs'),
+  comparison: () => measure('run.ts'),
 
   async 'hot-key'() {
-    const { rows } = await measure('hot-key.mjs', '--rounds', '3');
+    const { rows } = await measure('hot-key.ts', '--rounds', '3');
     const guards = [
       'nestjs-redis-lock',
       'redis-semaphore',
@@ -26,22 +26,22 @@ const PARTS = {
     ];
     const figures = guards.map((guard) => rows.find(({ name }) => name === guard).figures);
     await writeTable(
-      'node bench/hot-key.mjs --rounds 3',
+      'node bench/hot-key.ts --rounds 3',
       figures.map(({ perSecond, p99 }) => [perSecond, p99 / 1_000].map(rounded)),
     );
   },
 
   async transactions() {
-    const works = Object.values(await measure('transactions.mjs'));
+    const works = Object.values(await measure('transactions.ts'));
     await writeTable(
-      'node bench/transactions.mjs',
+      'node bench/transactions.ts',
       works.map(({ watched, holding }) => (holding ? [watched, holding] : [watched]).map((ratio) => ratio.toFixed(2))),
     );
   },
 
   async overhead() {
     const only = 'semaphore,read-write,memory,decorated';
-    const { works } = await measure('run.mjs', '--rounds', '3', '--only', only);
+    const { works } = await measure('run.ts', '--rounds', '3', '--only', only);
     const of = (work, name) => works[work].find(({ competitor }) => competitor === name).figures;
     const semaphores = [of('semaphore', 'nestjs-redis-lock, semaphore'), of('semaphore', 'redis-semaphore, Semaphore')];
     const readers = ['read/write', 'the same under a plain lock'].map((how) =>
@@ -63,9 +63,9 @@ const PARTS = {
   },
 
   async load() {
-    const rows = Object.values(await measure('load.mjs', '--nest', '12,11'));
+    const rows = Object.values(await measure('load.ts', '--nest', '12,11'));
     await writeTable(
-      'node bench/load.mjs --nest 12,11',
+      'node bench/load.ts --nest 12,11',
       rows.map((row) => [row.ratio.toFixed(2), rounded(row['heap MB']), rounded(row['resident MB'])]),
       2,
     );
@@ -73,7 +73,7 @@ const PARTS = {
 
   async sentences() {
     process.stdout.write('Compare these with the sentences under "Scheduled tasks" and "Load time":\n');
-    for (const script of ['idle-tasks.mjs', 'watchdog-thread.mjs'])
+    for (const script of ['idle-tasks.ts', 'watchdog-thread.ts'])
       execFileSync(process.execPath, [`bench/${script}`], { cwd: root, stdio: 'inherit' });
   },
 };

@@ -1,12 +1,12 @@
-// What waiting for a replica costs: `node bench/replicas.mjs [folder]`, after `npm run build`. It starts a private master
+// What waiting for a replica costs: `node bench/replicas.ts [folder]`, after `npm run build`. It starts a private master
 // with two replicas, and compares the default with `replicas: false`, or with the build in the folder that has its `dist`.
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as own from 'nestjs-redis-lock/core';
-import { startRedis } from '../testkit/servers/index.mjs';
-import { ask } from '../testkit/topologies/ask.mjs';
-import { diskless, startNodes, stopAll } from '../testkit/topologies/nodes.mjs';
-import { until } from '../testkit/until.mjs';
+import { startRedis } from '../testkit/servers/index.ts';
+import { ask } from '../testkit/topologies/ask.ts';
+import { diskless, startNodes, stopAll } from '../testkit/topologies/nodes.ts';
+import { until } from '../testkit/until.ts';
 
 const ROUNDS = 9;
 const ROUND_MS = 500;

@@ -1,11 +1,11 @@
 #!/usr/bin/env node
 // This library, the floor and the peers on one private Redis, in one run. See README.md; `--json`: one object as the
 // last line.
-import { Cleanup, cleanUpOnSignals } from '../testkit/cleanup.mjs';
-import { startRedis } from '../testkit/servers/index.mjs';
-import { readOptions } from './lib/options.mjs';
-import { localBuild, setUp } from './lib/setup.mjs';
-import { stopChildren } from './lib/start-child.mjs';
+import { Cleanup, cleanUpOnSignals } from '../testkit/cleanup.ts';
+import { startRedis } from '../testkit/servers/index.ts';
+import { readOptions } from './lib/options.ts';
+import { localBuild, setUp } from './lib/setup.ts';
+import { stopChildren } from './lib/start-child.ts';
 
 const cleanup = new Cleanup();
 cleanUpOnSignals(cleanup);
@@ -19,9 +19,9 @@ try {
   cleanup.add(() => redis.stop());
   cleanup.add(stopChildren); // before Redis: they would complain
   // What follows needs the packages.
-  const { runBenchmark } = await import('./lib/benchmark.mjs');
-  const { jsonReport, textReport } = await import('./lib/report.mjs');
-  const { writePages } = await import('./lib/pages.mjs');
+  const { runBenchmark } = await import('./lib/benchmark.ts');
+  const { jsonReport, textReport } = await import('./lib/report.ts');
+  const { writePages } = await import('./lib/pages.ts');
   const run = await runBenchmark(options, redis.url);
   await cleanup.run();
   process.stdout.write(`\n${textReport(run)}`);

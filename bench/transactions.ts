@@ -1,12 +1,12 @@
-// What watching an ORM adds to the CPU time of queries that no lock is involved in: `node bench/transactions.mjs`, after
+// What watching an ORM adds to the CPU time of queries that no lock is involved in: `node bench/transactions.ts`, after
 // `npm run setup -- --test-servers --build`. It starts a private MariaDB and PostgreSQL. `--json`: one object as the last line.
 import 'reflect-metadata';
 import { NestFactory } from '@nestjs/core';
 import { holdLocksUntilCommit, LockService, RedisLockModule } from 'nestjs-redis-lock';
 import { DataSource, EntitySchema } from 'typeorm';
-import { ORMS } from '../testkit/orms/index.mjs';
-import { startMariadb, startPostgres } from '../testkit/servers/index.mjs';
-import { median } from './lib/numbers.mjs';
+import { ORMS } from '../testkit/orms/index.ts';
+import { startMariadb, startPostgres } from '../testkit/servers/index.ts';
+import { median } from './lib/numbers.ts';
 
 const ROUNDS = 201;
 const CALLS = 100;

@@ -1,9 +1,9 @@
-// What the watchdog's thread costs a process: `node bench/watchdog-thread.mjs [checkout]`, after `npm run build`. It
+// What the watchdog's thread costs a process: `node bench/watchdog-thread.ts [checkout]`, after `npm run build`. It
 // starts a private Redis, and compares fresh processes in pairs: the defaults, against `watchdog: 'main'` in this
 // checkout or in another built one.
 import { execFileSync } from 'node:child_process';
 import { root } from '../testkit/run.mjs';
-import { startRedis } from '../testkit/servers/index.mjs';
+import { startRedis } from '../testkit/servers/index.ts';
 
 const START = `
   import { setTimeout as sleep } from 'node:timers/promises';

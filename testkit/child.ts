@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Janitor } from './janitor.mjs';
+import { Janitor } from './janitor.ts';
 
 /** A child process that is killed however this process exits, and that doesn't keep this process alive. */
 export class Child {

@@ -40,7 +40,7 @@ export class Cleanup {
 }
 
 /**
- * Runs the cleanup when a signal terminates the program. After SIGKILL, janitor.mjs kills the child processes.
+ * Runs the cleanup when a signal terminates the program. After SIGKILL, janitor.ts kills the child processes.
  *
  * @param {Cleanup} cleanup
  */

@@ -1,7 +1,7 @@
 import { existsSync, renameSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative } from 'node:path';
-import { CheckoutCopy } from './checkout-copy.mjs';
+import { CheckoutCopy } from './checkout-copy.ts';
 import { root } from './run.mjs';
 
 /** The major version of ioredis that this run must load, if `TEST_IOREDIS` names one. */

@@ -1,11 +1,11 @@
 // Callers share one run of some work under a lock. `acquire` is the whole call, so nothing is left to release.
-import { importLibrary } from './own.mjs';
-import { redisSemaphore } from './redis-semaphore.mjs';
-import { ttlMs } from './ttl.mjs';
+import { importLibrary } from './own.ts';
+import { redisSemaphore } from './redis-semaphore.ts';
+import { ttlMs } from './ttl.ts';
 
 const nothing = async () => {};
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const ownCoalesce = {
   name: 'nestjs-redis-lock, coalesce',
   group: 'coalesce',
@@ -19,7 +19,7 @@ export const ownCoalesce = {
   },
 };
 
-/** No peer has this feature, so its callers share a promise. @type {import('./index.mjs').Competitor} */
+/** No peer has this feature, so its callers share a promise. @type {import('./index.ts').Competitor} */
 export const redisSemaphoreCoalesce = {
   name: 'redis-semaphore, a shared promise',
   group: 'coalesce',

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { Redis } from 'ioredis';
-import { ttlMs } from './ttl.mjs';
+import { ttlMs } from './ttl.ts';
 
 const release = `if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end`;
 
 /**
  * What any lock on Redis costs at least: one command to take it, one script to give it back.
  *
- * @type {import('./index.mjs').Competitor}
+ * @type {import('./index.ts').Competitor}
  */
 export const floor = {
   name: 'floor',

@@ -16,20 +16,20 @@
  * @property {boolean} [waits] false: it has no way to wait for a key that is held
  * @property {(url: string, options: OpenOptions) => Promise<LockUser>} open
  */
-import { ownCoalesce, redisSemaphoreCoalesce } from './coalesce.mjs';
-import { floor } from './floor.mjs';
-import { nodeIdempotency } from './node-idempotency.mjs';
-import { majority, ownNodes, redisSemaphoreNodes } from './nodes.mjs';
-import { baseline, baselineOf, own, ownFair, ownMetrics, ownReplicated } from './own.mjs';
-import { ownReadWrite, ownWithoutReaders } from './read-write.mjs';
-import { redisKitLock } from './redis-kit-lock.mjs';
-import { redisSemaphore } from './redis-semaphore.mjs';
-import { redlockUniversal } from './redlock-universal.mjs';
-import { ownReaders, ownSemaphore, redisSemaphoreReaders, redisSemaphoreSemaphore } from './semaphores.mjs';
-import { sesamecareRedlock } from './sesamecare-redlock.mjs';
-import { ownBackground, ownRun } from './single.mjs';
-import { simpleRedisMutex } from './simple-redis-mutex.mjs';
-import { verrou } from './verrou.mjs';
+import { ownCoalesce, redisSemaphoreCoalesce } from './coalesce.ts';
+import { floor } from './floor.ts';
+import { nodeIdempotency } from './node-idempotency.ts';
+import { majority, ownNodes, redisSemaphoreNodes } from './nodes.ts';
+import { baseline, baselineOf, own, ownFair, ownMetrics, ownReplicated } from './own.ts';
+import { ownReadWrite, ownWithoutReaders } from './read-write.ts';
+import { redisKitLock } from './redis-kit-lock.ts';
+import { redisSemaphore } from './redis-semaphore.ts';
+import { redlockUniversal } from './redlock-universal.ts';
+import { ownReaders, ownSemaphore, redisSemaphoreReaders, redisSemaphoreSemaphore } from './semaphores.ts';
+import { sesamecareRedlock } from './sesamecare-redlock.ts';
+import { ownBackground, ownRun } from './single.ts';
+import { simpleRedisMutex } from './simple-redis-mutex.ts';
+import { verrou } from './verrou.ts';
 
 /** @type {Competitor[]} */
 export const competitors = [
@@ -63,4 +63,4 @@ export const competitors = [
 ];
 
 /** The lease of every lock of the benchmark. */
-export { ttlMs } from './ttl.mjs';
+export { ttlMs } from './ttl.ts';

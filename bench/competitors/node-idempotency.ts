@@ -1,8 +1,8 @@
-import { UnavailableError } from './unavailable.mjs';
+import { UnavailableError } from './unavailable.ts';
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const nodeIdempotency = {
   name: '@node-idempotency/nestjs',
   group: 'idempotency',
-  open: () => Promise.reject(new UnavailableError('It only guards routes: see workloads/route.mjs')),
+  open: () => Promise.reject(new UnavailableError('It only guards routes: see workloads/route.ts')),
 };

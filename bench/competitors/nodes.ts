@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { RedlockMutex } from 'redis-semaphore';
-import { startNodes } from '../../testkit/topologies/index.mjs';
-import { importLibrary } from './own.mjs';
-import { ttlMs } from './ttl.mjs';
+import { startNodes } from '../../testkit/topologies/index.ts';
+import { importLibrary } from './own.ts';
+import { ttlMs } from './ttl.ts';
 
 const count = 5;
 const release = `if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end`;
@@ -30,7 +30,7 @@ function majorityOf(asked) {
   });
 }
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const majority = {
   name: 'a bare majority',
   group: 'nodes',
@@ -52,7 +52,7 @@ export const majority = {
   },
 };
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const ownNodes = {
   name: 'nestjs-redis-lock, 5 nodes',
   group: 'nodes',
@@ -77,7 +77,7 @@ export const ownNodes = {
   },
 };
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const redisSemaphoreNodes = {
   name: 'redis-semaphore, RedlockMutex',
   group: 'nodes',

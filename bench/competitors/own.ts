@@ -1,7 +1,7 @@
 import { pathToFileURL } from 'node:url';
 import { join } from 'node:path';
-import { ttlMs } from './ttl.mjs';
-import { UnavailableError } from './unavailable.mjs';
+import { ttlMs } from './ttl.ts';
+import { UnavailableError } from './unavailable.ts';
 
 /**
  * @param {string} lib
@@ -13,10 +13,10 @@ export function importLibrary(lib, entry = 'index.js') {
 
 /**
  * @param {string} url
- * @param {import('./index.mjs').OpenOptions} options
+ * @param {import('./index.ts').OpenOptions} options
  * @param {object} [acquireOptions]
  * @param {object} [clientOptions]
- * @returns {Promise<import('./index.mjs').LockUser>}
+ * @returns {Promise<import('./index.ts').LockUser>}
  */
 async function open(url, { lib, cluster }, acquireOptions, clientOptions) {
   const { createLockClient } = await importLibrary(lib);
@@ -39,14 +39,14 @@ async function open(url, { lib, cluster }, acquireOptions, clientOptions) {
   };
 }
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const own = {
   name: 'nestjs-redis-lock',
   group: 'own',
   open: (url, options) => open(url, options),
 };
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const ownFair = {
   name: 'nestjs-redis-lock, fair',
   group: 'own',
@@ -56,7 +56,7 @@ export const ownFair = {
 /**
  * The same competitor on the build that `--baseline` names.
  *
- * @param {import('./index.mjs').Competitor} competitor
+ * @param {import('./index.ts').Competitor} competitor
  */
 export function baselineOf(competitor) {
   return { ...competitor, name: competitor.name.replace(own.name, 'baseline') };
@@ -69,14 +69,14 @@ export function currentOf(name) {
   return name.replace(baseline.name, own.name);
 }
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const ownReplicated = {
   name: 'nestjs-redis-lock, replicas',
   group: 'replicated',
   open: (url, options) => open(url, options, { replicas: { ack: 1, timeout: '3s' } }),
 };
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const ownMetrics = {
   name: 'nestjs-redis-lock, metrics',
   group: 'metrics',

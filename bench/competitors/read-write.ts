@@ -1,5 +1,5 @@
-import { importLibrary } from './own.mjs';
-import { ttlMs } from './ttl.mjs';
+import { importLibrary } from './own.ts';
+import { ttlMs } from './ttl.ts';
 
 /** More readers than there are. A writer has them all. */
 export const readers = 1_000;
@@ -7,10 +7,10 @@ const writers = 0.05;
 
 /**
  * @param {string} url
- * @param {import('./index.mjs').OpenOptions} options
+ * @param {import('./index.ts').OpenOptions} options
  * @param {(isWriter: boolean) => object} optionsOf
  * @param {(isWriter: boolean) => number} permitsOf
- * @returns {Promise<import('./index.mjs').LockUser>}
+ * @returns {Promise<import('./index.ts').LockUser>}
  */
 async function open(url, { lib }, optionsOf, permitsOf) {
   const { createLockClient } = await importLibrary(lib);
@@ -25,7 +25,7 @@ async function open(url, { lib }, optionsOf, permitsOf) {
   };
 }
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const ownReadWrite = {
   name: 'nestjs-redis-lock, read/write',
   group: 'read/write',
@@ -38,7 +38,7 @@ export const ownReadWrite = {
     ),
 };
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const ownWithoutReaders = {
   name: 'nestjs-redis-lock, the same under a plain lock',
   group: 'read/write',

@@ -1,8 +1,8 @@
 import { createClient } from 'redis';
 import { Redlock } from '@redis-kit/lock';
-import { ttlMs } from './ttl.mjs';
+import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const redisKitLock = {
   name: '@redis-kit/lock',
   group: 'peer',

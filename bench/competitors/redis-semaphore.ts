@@ -1,8 +1,8 @@
 import { Cluster, Redis } from 'ioredis';
 import { Mutex } from 'redis-semaphore';
-import { ttlMs } from './ttl.mjs';
+import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const redisSemaphore = {
   name: 'redis-semaphore',
   group: 'peer',

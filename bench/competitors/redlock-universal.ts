@@ -1,8 +1,8 @@
 import { Redis } from 'ioredis';
 import { createLock, IoredisAdapter } from 'redlock-universal';
-import { ttlMs } from './ttl.mjs';
+import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const redlockUniversal = {
   name: 'redlock-universal',
   group: 'peer',

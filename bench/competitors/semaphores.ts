@@ -1,15 +1,15 @@
 import { Redis } from 'ioredis';
 import { Semaphore } from 'redis-semaphore';
-import { importLibrary } from './own.mjs';
-import { readers } from './read-write.mjs';
-import { ttlMs } from './ttl.mjs';
+import { importLibrary } from './own.ts';
+import { readers } from './read-write.ts';
+import { ttlMs } from './ttl.ts';
 
 /** How many may be inside. */
 export const permits = 5;
 
 /**
  * @param {object} options of each lock
- * @returns {import('./index.mjs').Competitor['open']}
+ * @returns {import('./index.ts').Competitor['open']}
  */
 const openOwn =
   (options) =>
@@ -27,7 +27,7 @@ const openOwn =
 
 /**
  * @param {number} limit
- * @returns {import('./index.mjs').Competitor['open']}
+ * @returns {import('./index.ts').Competitor['open']}
  */
 const openRedisSemaphore =
   (limit) =>
@@ -50,20 +50,20 @@ const openRedisSemaphore =
     };
   };
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const ownSemaphore = { name: 'nestjs-redis-lock, semaphore', group: 'semaphore', open: openOwn({ permits }) };
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const redisSemaphoreSemaphore = {
   name: 'redis-semaphore, Semaphore',
   group: 'semaphore',
   open: openRedisSemaphore(permits),
 };
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const ownReaders = { name: 'nestjs-redis-lock, readers', group: 'readers', open: openOwn({ mode: 'read' }) };
 
-/** No peer has a read lock, but a writer could take all permits of a large semaphore. @type {import('./index.mjs').Competitor} */
+/** No peer has a read lock, but a writer could take all permits of a large semaphore. @type {import('./index.ts').Competitor} */
 export const redisSemaphoreReaders = {
   name: 'redis-semaphore, a large Semaphore',
   group: 'readers',

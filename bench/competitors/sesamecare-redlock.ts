@@ -1,8 +1,8 @@
 import { Redis } from 'ioredis';
 import { Redlock } from '@sesamecare-oss/redlock';
-import { ttlMs } from './ttl.mjs';
+import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const sesamecareRedlock = {
   name: '@sesamecare-oss/redlock',
   group: 'peer',

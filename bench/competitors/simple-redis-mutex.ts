@@ -1,8 +1,8 @@
 import { createClient } from 'redis';
 import { lock } from 'simple-redis-mutex';
-import { ttlMs } from './ttl.mjs';
+import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const simpleRedisMutex = {
   name: 'simple-redis-mutex',
   group: 'peer',

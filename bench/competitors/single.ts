@@ -1,7 +1,7 @@
-import { importLibrary } from './own.mjs';
-import { ttlMs } from './ttl.mjs';
+import { importLibrary } from './own.ts';
+import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const ownRun = {
   name: 'nestjs-redis-lock, run',
   group: 'single',
@@ -20,7 +20,7 @@ export const ownRun = {
   },
 };
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const ownBackground = {
   name: 'nestjs-redis-lock, background release',
   group: 'distant',

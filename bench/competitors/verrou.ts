@@ -1,9 +1,9 @@
 import { Redis } from 'ioredis';
 import { Verrou } from '@verrou/core';
 import { redisStore } from '@verrou/core/drivers/redis';
-import { ttlMs } from './ttl.mjs';
+import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.mjs').Competitor} */
+/** @type {import('./index.ts').Competitor} */
 export const verrou = {
   name: '@verrou/core',
   group: 'peer',

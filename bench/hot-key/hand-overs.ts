@@ -1,4 +1,4 @@
-import { checkNoOverlap } from '../lib/exclusion.mjs';
+import { checkNoOverlap } from '../lib/exclusion.ts';
 
 /**
  * Where the time between one sale and the next goes, in ms on average: the `transaction`, and the `handOver` from its end

@@ -4,9 +4,9 @@ import 'reflect-metadata';
 import { Controller, Get, Module, Param, ParseIntPipe, Post } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Locked, RedisLockModule } from 'nestjs-redis-lock';
-import { redisSemaphore } from '../competitors/redis-semaphore.mjs';
-import { redlockUniversal } from '../competitors/redlock-universal.mjs';
-import { Sales } from './sales.mjs';
+import { redisSemaphore } from '../competitors/redis-semaphore.ts';
+import { redlockUniversal } from '../competitors/redlock-universal.ts';
+import { Sales } from './sales.ts';
 
 const { REDIS_URL = '', DATABASE_URL = '', RETRY_MS } = process.env;
 
@@ -38,7 +38,7 @@ decorate(Shop, 'sell', [Locked('stock:<id>', { wait: '1m' })]);
 /**
  * The same with a peer.
  *
- * @param {import('../competitors/index.mjs').Competitor} competitor
+ * @param {import('../competitors/index.ts').Competitor} competitor
  * @param {number} defaultRetryMs its own
  * @returns {Promise<Sell>}
  */

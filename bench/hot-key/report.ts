@@ -1,6 +1,6 @@
-import { textTable } from '../../testkit/table.mjs';
-import { median } from '../lib/numbers.mjs';
-import { guards } from './run.mjs';
+import { textTable } from '../../testkit/table.ts';
+import { median } from '../lib/numbers.ts';
+import { guards } from './run.ts';
 
 /**
  * @typedef {object} Row
@@ -12,7 +12,7 @@ import { guards } from './run.mjs';
  */
 
 /**
- * @param {import('./run.mjs').Results} results
+ * @param {import('./run.ts').Results} results
  * @returns {Row[]}
  */
 export function rowsOf(results) {
@@ -35,7 +35,7 @@ const COLUMNS = ['requests/s', 'lowest–highest', 'ours is', 'p50, ms', 'p99, m
 
 /**
  * @param {Row[]} rows
- * @param {import('./run.mjs').Options} options
+ * @param {import('./run.ts').Options} options
  */
 export function textReport(rows, { inFlight, rounds, seconds, retryMs, durable }) {
   const table = rows.map(({ name, lowest, highest, ratio, figures }) => [

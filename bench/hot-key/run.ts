@@ -1,16 +1,16 @@
 import { fileURLToPath } from 'node:url';
-import { Child } from '../../testkit/child.mjs';
-import { Progress } from '../../testkit/progress.mjs';
-import { startMariadb, startRedis } from '../../testkit/servers/index.mjs';
-import { waitsOf } from '../lib/numbers.mjs';
-import { handOversIn } from './hand-overs.mjs';
-import { Load } from './load.mjs';
-import { Sales } from './sales.mjs';
+import { Child } from '../../testkit/child.ts';
+import { Progress } from '../../testkit/progress.ts';
+import { startMariadb, startRedis } from '../../testkit/servers/index.ts';
+import { waitsOf } from '../lib/numbers.ts';
+import { handOversIn } from './hand-overs.ts';
+import { Load } from './load.ts';
+import { Sales } from './sales.ts';
 
-/** @typedef {import('../../testkit/cleanup.mjs').Cleanup} Cleanup */
+/** @typedef {import('../../testkit/cleanup.ts').Cleanup} Cleanup */
 
 const NODES = 3;
-const node = fileURLToPath(new URL('node.mjs', import.meta.url));
+const node = fileURLToPath(new URL('node.ts', import.meta.url));
 
 /** What guards the route, and how many nodes get requests. The first two show what no lock can beat. */
 export const guards = [

@@ -1,17 +1,17 @@
-import { Progress } from '../../testkit/progress.mjs';
-import { competitors as all } from '../competitors/index.mjs';
-import { currentOf } from '../competitors/own.mjs';
-import { calibration } from '../workloads/calibration.mjs';
-import { defaultRetryMs, workloads } from '../workloads/index.mjs';
-import { figuresOf } from './figures.mjs';
-import { machineOf } from './machine.mjs';
-import { runRound, runWorkload } from './rounds.mjs';
-import { SHORT_RUN } from './short-run.mjs';
+import { Progress } from '../../testkit/progress.ts';
+import { competitors as all } from '../competitors/index.ts';
+import { currentOf } from '../competitors/own.ts';
+import { calibration } from '../workloads/calibration.ts';
+import { defaultRetryMs, workloads } from '../workloads/index.ts';
+import { figuresOf } from './figures.ts';
+import { machineOf } from './machine.ts';
+import { runRound, runWorkload } from './rounds.ts';
+import { SHORT_RUN } from './short-run.ts';
 
 /**
- * @param {import('./options.mjs').Options} options
+ * @param {import('./options.ts').Options} options
  * @param {string} url
- * @returns {Promise<import('./report.mjs').Run>}
+ * @returns {Promise<import('./report.ts').Run>}
  */
 export async function runBenchmark({ lib, baseline, isShort, retryMs, maxRounds, quick, only, among }, url) {
   const unknown = only?.filter((name) => !workloads.some((work) => work.name === name)) ?? [];
@@ -54,7 +54,7 @@ export async function runBenchmark({ lib, baseline, isShort, retryMs, maxRounds,
     progress.step();
   }
 
-  /** @type {import('./figures.mjs').Results} */
+  /** @type {import('./figures.ts').Results} */
   const results = new Map();
   for (const { work, takers, rounds } of chosen) {
     const patience = { retryMs: retryMs ?? work.retryMs ?? defaultRetryMs };

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Exclusion } from './exclusion.mjs';
+import { Exclusion } from './exclusion.ts';
 
-/** @typedef {import('../competitors/index.mjs').LockUser} LockUser */
+/** @typedef {import('../competitors/index.ts').LockUser} LockUser */
 
 /** By the clock that all processes of the machine share. */
 const machineMs = () => Number(process.hrtime.bigint()) / 1e6;

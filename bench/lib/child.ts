@@ -1,17 +1,17 @@
 // One round of one competitor, in a process of its own: neither its heap nor what the compiler has learned of the
-// others' code may make a difference. Started by start-child.mjs.
+// others' code may make a difference. Started by start-child.ts.
 import { once } from 'node:events';
-import { competitors } from '../competitors/index.mjs';
-import { UnavailableError } from '../competitors/unavailable.mjs';
-import { workloads } from '../workloads/index.mjs';
-import { calibration } from '../workloads/calibration.mjs';
-import { RedisCounters } from './redis-counters.mjs';
-import { Workers, workerSide } from './workers.mjs';
+import { competitors } from '../competitors/index.ts';
+import { UnavailableError } from '../competitors/unavailable.ts';
+import { workloads } from '../workloads/index.ts';
+import { calibration } from '../workloads/calibration.ts';
+import { RedisCounters } from './redis-counters.ts';
+import { Workers, workerSide } from './workers.ts';
 
 // They end with the benchmark, however that ends.
 process.on('disconnect', () => process.exit(1));
 
-/** @type {import('./start-child.mjs').Job} */
+/** @type {import('./start-child.ts').Job} */
 const job = JSON.parse(process.argv[2] ?? '');
 const { url, retryMs, quick, isShort } = job;
 const lib = job.competitor.startsWith('baseline') ? job.baseline : job.lib;
@@ -19,13 +19,13 @@ const competitor = competitors.find(({ name }) => name === job.competitor);
 const work = [...workloads, calibration].find(({ name }) => name === job.work);
 if (!competitor || !work) throw new Error(`There is no ${job.work} with ${job.competitor}`);
 
-/** @param {import('../workloads/index.mjs').RoundResult | { unavailable: string } | { error: Error }} message */
+/** @param {import('../workloads/index.ts').RoundResult | { unavailable: string } | { error: Error }} message */
 function answer(message) {
   // Waiting callers, timers and connections end with the process.
   process.send?.(message, () => process.exit());
 }
 
-/** @type {import('../workloads/index.mjs').RoundContext} */
+/** @type {import('../workloads/index.ts').RoundContext} */
 const context = {
   url,
   lib,

@@ -1,7 +1,7 @@
-import { currentOf, own, ownFair } from '../competitors/own.mjs';
+import { currentOf, own, ownFair } from '../competitors/own.ts';
 
 /**
- * @typedef {import('./rounds.mjs').Row} Row
+ * @typedef {import('./rounds.ts').Row} Row
  * @typedef {Map<string, Row[]>} Results by work
  * @typedef {object} Held
  * @property {string} figure what has to hold

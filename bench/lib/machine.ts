@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { bench } from './options.mjs';
+import { bench } from './options.ts';
 
 /**
  * What the figures were measured on and with.

@@ -13,7 +13,7 @@ export function ownCpuMs() {
 /**
  * Runs something between two readings of the counters.
  *
- * @param {import('./redis-counters.mjs').RedisCounters} counters
+ * @param {import('./redis-counters.ts').RedisCounters} counters
  * @param {() => Promise<{ ops: number, cpuMs?: number }>} run `cpuMs` when other processes did the work
  * @returns {Promise<RoundResult>}
  */

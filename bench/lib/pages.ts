@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
-import { root } from './options.mjs';
-import { PAGE_ROWS } from './page-rows.mjs';
+import { root } from './options.ts';
+import { PAGE_ROWS } from './page-rows.ts';
 
 const MANUAL = ['docs/benchmark.md', 'docs/zh/benchmark.md'];
 const PAGES = [...MANUAL, 'README.md', 'README.zh.md'];
@@ -11,7 +11,7 @@ const TABLE = /^\|.*(?:\n\|.*)+/gm;
 /**
  * Replaces the figures and the hardware in the manual and the README. Their text stays.
  *
- * @param {Pick<import('./report.mjs').Run, 'results' | 'machine'>} run
+ * @param {Pick<import('./report.ts').Run, 'results' | 'machine'>} run
  */
 export async function writePages({ results, machine }) {
   await rewrite(PAGES, (text) =>
@@ -65,7 +65,7 @@ async function rewrite(pages, change) {
   }
 }
 
-/** @param {string} table @param {import('./figures.mjs').Results} results */
+/** @param {string} table @param {import('./figures.ts').Results} results */
 function filled(table, results) {
   const lines = table.split('\n');
   const [, ...columns] = cellsIn(lines[0]);

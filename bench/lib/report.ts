@@ -1,20 +1,20 @@
-import { textTable } from '../../testkit/table.mjs';
-import { workloads } from '../workloads/index.mjs';
-import { cellsOf, usualColumns } from './table.mjs';
+import { textTable } from '../../testkit/table.ts';
+import { workloads } from '../workloads/index.ts';
+import { cellsOf, usualColumns } from './table.ts';
 
 /**
  * @typedef {object} Run
  * @property {Record<string, string>} machine
  * @property {number} minutes
  * @property {boolean} quick
- * @property {import('./figures.mjs').Results} results
- * @property {import('./figures.mjs').Held[]} figures
+ * @property {import('./figures.ts').Results} results
+ * @property {import('./figures.ts').Held[]} figures
  * @property {string[]} doubts
  */
 
 /** @param {string} name */
 function workOf(name) {
-  return /** @type {import('../workloads/index.mjs').Workload} */ (workloads.find((work) => work.name === name));
+  return /** @type {import('../workloads/index.ts').Workload} */ (workloads.find((work) => work.name === name));
 }
 
 /**

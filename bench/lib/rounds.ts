@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { median } from './numbers.mjs';
-import { startChild } from './start-child.mjs';
+import { median } from './numbers.ts';
+import { startChild } from './start-child.ts';
 
 /**
  * @typedef {object} Row what all rounds of a competitor say
  * @property {string} competitor
- * @property {import('../competitors/index.mjs').Competitor['group']} group
+ * @property {import('../competitors/index.ts').Competitor['group']} group
  * @property {number} rounds
  * @property {string} [unavailable] why it cannot do the work
  * @property {string} [error]
@@ -23,7 +23,7 @@ const ROUNDS_PER_PROCESS = 7;
 const limitMs = 300_000;
 
 /**
- * @param {import('./start-child.mjs').Job} job
+ * @param {import('./start-child.ts').Job} job
  * @returns {Promise<Record<string, unknown>>}
  */
 export async function runRound(job) {
@@ -48,10 +48,10 @@ async function resultOf(child) {
 /**
  * Rounds of all competitors, alternating, so that a change of the machine meets all of them.
  *
- * @param {import('../workloads/index.mjs').Workload} work
- * @param {import('../competitors/index.mjs').Competitor[]} competitors
+ * @param {import('../workloads/index.ts').Workload} work
+ * @param {import('../competitors/index.ts').Competitor[]} competitors
  * @param {number} rounds
- * @param {(competitor: string) => Omit<import('./start-child.mjs').Job, 'work' | 'competitor'>} jobFor
+ * @param {(competitor: string) => Omit<import('./start-child.ts').Job, 'work' | 'competitor'>} jobFor
  * @param {(round: number, competitor: string) => void} tell
  * @returns {Promise<Row[]>}
  */
@@ -61,7 +61,7 @@ export async function runWorkload(work, competitors, rounds, jobFor, tell) {
   const names = [...results.keys()];
   /** @type {Map<string, import('node:child_process').ChildProcess>} */
   const warm = new Map();
-  const runWarm = (/** @type {import('./start-child.mjs').Job} */ job) => {
+  const runWarm = (/** @type {import('./start-child.ts').Job} */ job) => {
     if (warm.has(job.competitor)) warm.get(job.competitor).send('again');
     else warm.set(job.competitor, startChild(job));
     return resultOf(warm.get(job.competitor));

@@ -1,14 +1,14 @@
 import { cpSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { npm, run } from '../../testkit/run.mjs';
-import { findRedisServer } from '../../testkit/servers/index.mjs';
-import { bench, root } from './options.mjs';
+import { findRedisServer } from '../../testkit/servers/index.ts';
+import { bench, root } from './options.ts';
 import { setUpLibrary } from '../../scripts/setup/build.mjs';
 
 /**
  * Makes sure of everything that the benchmark needs. No imports from npm: they may not be there yet.
  *
- * @param {Pick<import('./options.mjs').Options, 'ownLib'>} options
+ * @param {Pick<import('./options.ts').Options, 'ownLib'>} options
  */
 export async function setUp({ ownLib }) {
   if (!existsSync(join(root, 'node_modules')) || !findRedisServer()) {
@@ -27,7 +27,7 @@ export async function setUp({ ownLib }) {
  * find its own Nest and ioredis, or none.
  *
  * @param {string} folder
- * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
  */
 export function localBuild(folder, cleanup) {
   if (folder === root) return root;

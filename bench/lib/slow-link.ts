@@ -1,4 +1,4 @@
-import { Network } from '../../testkit/network/network.mjs';
+import { Network } from '../../testkit/network/network.ts';
 
 /** What the link adds to each round trip, in ms. */
 export const DELAY_MS = 1;

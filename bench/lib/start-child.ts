@@ -15,7 +15,7 @@ import { fileURLToPath } from 'node:url';
  * @property {'round' | 'worker'} [role]
  */
 
-const script = fileURLToPath(new URL('child.mjs', import.meta.url));
+const script = fileURLToPath(new URL('child.ts', import.meta.url));
 
 /** @type {Set<import('node:child_process').ChildProcess>} */
 const running = new Set();

@@ -1,4 +1,4 @@
-/** @typedef {import('../workloads/index.mjs').Column} Column */
+/** @typedef {import('../workloads/index.ts').Column} Column */
 
 const wantedBursts = 50;
 
@@ -14,7 +14,7 @@ export const usualColumns = [
 ];
 
 /**
- * @param {import('./rounds.mjs').Row[]} rows
+ * @param {import('./rounds.ts').Row[]} rows
  * @param {Column[]} columns
  * @returns {string[][]} the head first
  */
@@ -39,7 +39,7 @@ function cell(value, digits) {
   return value.toLocaleString('en', { minimumFractionDigits: digits, maximumFractionDigits: digits });
 }
 
-/** @param {import('./rounds.mjs').Row} row */
+/** @param {import('./rounds.ts').Row} row */
 function remarkOf({ unavailable, error, figures }) {
   if (unavailable !== undefined) return 'not available';
   if (error !== undefined) return error;

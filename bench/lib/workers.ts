@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { UnavailableError } from '../competitors/unavailable.mjs';
-import { startChild } from './start-child.mjs';
+import { UnavailableError } from '../competitors/unavailable.ts';
+import { startChild } from './start-child.ts';
 
 /**
  * @typedef {object} WorkerSide what a worker process says and hears
@@ -16,7 +16,7 @@ export class Workers {
 
   /**
    * @param {number} count
-   * @param {import('./start-child.mjs').Job} job
+   * @param {import('./start-child.ts').Job} job
    */
   constructor(count, job) {
     this.#children = Array.from({ length: count }, () => startChild({ ...job, role: 'worker' }));

@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Exclusion } from '../lib/exclusion.mjs';
-import { measure } from '../lib/measure.mjs';
-import { waitsOf } from '../lib/numbers.mjs';
-import { waiting } from './takes.mjs';
+import { Exclusion } from '../lib/exclusion.ts';
+import { measure } from '../lib/measure.ts';
+import { waitsOf } from '../lib/numbers.ts';
+import { waiting } from './takes.ts';
 
 /**
  * All callers want the same key at once, each of them once.
  *
- * @param {import('../competitors/index.mjs').LockUser} user
+ * @param {import('../competitors/index.ts').LockUser} user
  * @param {string} key
  * @param {number} count
  * @param {number} cutOffMs
@@ -50,7 +50,7 @@ async function burst(user, key, count, cutOffMs) {
  * @param {number} count
  * @param {object} options
  * @param {number} options.retryMs shorter is better here: nobody comes back
- * @returns {import('./index.mjs').Workload}
+ * @returns {import('./index.ts').Workload}
  */
 function burstOf(count, { retryMs }) {
   return {

@@ -5,7 +5,7 @@ import { Redis } from 'ioredis';
  * Runs before the workloads, to find out which commands a competitor sends from inside of its scripts only. The
  * counters of Redis count those too, MONITOR tells them apart, and would slow down a round that is measured.
  *
- * @type {import('./index.mjs').Workload}
+ * @type {import('./index.ts').Workload}
  */
 export const calibration = {
   name: 'calibration',

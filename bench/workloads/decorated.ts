@@ -1,5 +1,5 @@
-import { importLibrary, own } from '../competitors/own.mjs';
-import { median } from '../lib/numbers.mjs';
+import { importLibrary, own } from '../competitors/own.ts';
+import { median } from '../lib/numbers.ts';
 
 const slices = 10;
 
@@ -17,7 +17,7 @@ async function usACall(call, ms) {
   return (1_000 * (performance.now() - started)) / calls;
 }
 
-/** @type {import('./index.mjs').Workload} */
+/** @type {import('./index.ts').Workload} */
 export const decorated = {
   name: 'decorated',
   title: '`@Locked` on a provider, over the bare client (in memory: without Redis)',

@@ -1,6 +1,6 @@
-import { DELAY_MS, startSlowLink } from '../lib/slow-link.mjs';
-import { onFreeKeys } from './own-keys.mjs';
-import { locks } from './takes.mjs';
+import { DELAY_MS, startSlowLink } from '../lib/slow-link.ts';
+import { onFreeKeys } from './own-keys.ts';
+import { locks } from './takes.ts';
 
 /**
  * Callers on free keys, who connect to the URL that the work's worker sends.
@@ -13,7 +13,7 @@ export const behindProxy = (context, count, keyOf) =>
     return onFreeKeys({ ...context, open: () => context.open({}, String(url)) }, count, keyOf);
   });
 
-/** @type {import('./index.mjs').Workload} */
+/** @type {import('./index.ts').Workload} */
 export const distant = {
   name: 'distant',
   title: `One caller, a new key each time, ${DELAY_MS} ms added to each round trip`,

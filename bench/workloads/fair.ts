@@ -1,11 +1,11 @@
-import { ownFair } from '../competitors/own.mjs';
-import { sustain } from './sustained.mjs';
+import { ownFair } from '../competitors/own.ts';
+import { sustain } from './sustained.ts';
 
 /**
  * What order costs must not depend on how many wait.
  *
  * @param {number} count
- * @returns {import('./index.mjs').Workload}
+ * @returns {import('./index.ts').Workload}
  */
 function fairWith(count) {
   return {

@@ -1,14 +1,14 @@
 /**
- * @typedef {import('../competitors/index.mjs').Competitor} Competitor
- * @typedef {import('../lib/measure.mjs').RoundResult} RoundResult
+ * @typedef {import('../competitors/index.ts').Competitor} Competitor
+ * @typedef {import('../lib/measure.ts').RoundResult} RoundResult
  *
  * @typedef {object} RoundContext what a round gets, in a process of its own
  * @property {string} url
  * @property {string} lib the library's package folder
- * @property {import('../lib/redis-counters.mjs').RedisCounters} counters
- * @property {(options?: Partial<import('../competitors/index.mjs').OpenOptions>, url?: string) => Promise<import('../competitors/index.mjs').LockUser>} open
+ * @property {import('../lib/redis-counters.ts').RedisCounters} counters
+ * @property {(options?: Partial<import('../competitors/index.ts').OpenOptions>, url?: string) => Promise<import('../competitors/index.ts').LockUser>} open
  *   a new client of the competitor
- * @property {(count: number, body: (workers: import('../lib/workers.mjs').Workers) => Promise<RoundResult>) => Promise<RoundResult>} withWorkers
+ * @property {(count: number, body: (workers: import('../lib/workers.ts').Workers) => Promise<RoundResult>) => Promise<RoundResult>} withWorkers
  *   processes with a client each, see the work's `worker`
  * @property {(warmUpMs: number, round: (ms: number) => Promise<RoundResult>) => Promise<never>} repeat
  *   for a work that `staysWarm`: warms up once, then runs a short round whenever it's this competitor's turn
@@ -30,21 +30,21 @@
  * @property {Column[]} [columns] instead of the usual ones
  * @property {number} [rounds] instead of the usual number
  * @property {(context: RoundContext, competitor: Competitor) => Promise<RoundResult>} run
- * @property {(context: RoundContext, worker: import('../lib/workers.mjs').WorkerSide) => Promise<void>} [worker]
+ * @property {(context: RoundContext, worker: import('../lib/workers.ts').WorkerSide) => Promise<void>} [worker]
  */
-import { burst1000, burst200 } from './burst.mjs';
-import { fairWorkloads } from './fair.mjs';
-import { decorated } from './decorated.mjs';
-import { memory } from './memory.mjs';
-import { ownKeys, ownKeys8, ownKeysCluster, ownKeysNodes, ownKeysSemaphore, single } from './own-keys.mjs';
-import { nodes } from './nodes.mjs';
-import { distantProcesses, distantWorkers, processes, readWrite, semaphore } from './processes.mjs';
-import { sharedKeysWorkloads } from './shared-keys.mjs';
-import { sustained1000, sustained200 } from './sustained.mjs';
-import { wake } from './wake.mjs';
-import { distant } from './distant.mjs';
-import { replicated } from './replicated.mjs';
-import { routeWorkloads } from './route.mjs';
+import { burst1000, burst200 } from './burst.ts';
+import { fairWorkloads } from './fair.ts';
+import { decorated } from './decorated.ts';
+import { memory } from './memory.ts';
+import { ownKeys, ownKeys8, ownKeysCluster, ownKeysNodes, ownKeysSemaphore, single } from './own-keys.ts';
+import { nodes } from './nodes.ts';
+import { distantProcesses, distantWorkers, processes, readWrite, semaphore } from './processes.ts';
+import { sharedKeysWorkloads } from './shared-keys.ts';
+import { sustained1000, sustained200 } from './sustained.ts';
+import { wake } from './wake.ts';
+import { distant } from './distant.ts';
+import { replicated } from './replicated.ts';
+import { routeWorkloads } from './route.ts';
 
 /** The shortest default among the peers. */
 export const defaultRetryMs = 10;

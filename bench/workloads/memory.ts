@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { median } from '../lib/numbers.mjs';
-import { waiting } from './takes.mjs';
+import { median } from '../lib/numbers.ts';
+import { waiting } from './takes.ts';
 
 const count = 10_000;
 
@@ -14,7 +14,7 @@ async function heapBytes() {
   return median(readings);
 }
 
-/** @type {import('./index.mjs').Workload} */
+/** @type {import('./index.ts').Workload} */
 export const memory = {
   name: 'memory',
   title: `Memory of a caller that waits (${count.toLocaleString('en')} wait for one key)`,

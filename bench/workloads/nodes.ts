@@ -1,5 +1,5 @@
-import { Callers } from '../lib/callers.mjs';
-import { waitsOf } from '../lib/numbers.mjs';
+import { Callers } from '../lib/callers.ts';
+import { waitsOf } from '../lib/numbers.ts';
 
 /** For workloads with servers of their own, whose commands aren't counted. */
 export const columns = [
@@ -11,7 +11,7 @@ export const columns = [
 /**
  * One caller on servers that the competitor has started itself.
  *
- * @param {import('./index.mjs').RoundContext} context
+ * @param {import('./index.ts').RoundContext} context
  */
 async function one({ open, seconds, quick }) {
   const callers = new Callers(await open());
@@ -24,7 +24,7 @@ async function one({ open, seconds, quick }) {
   return { ops, opsPerSecond, ...waitsOf(callers.waits), failures: callers.failures };
 }
 
-/** @type {import('./index.mjs').Workload} */
+/** @type {import('./index.ts').Workload} */
 export const nodes = {
   name: 'nodes',
   title: 'One caller, a new key each time, on five independent servers',

@@ -1,14 +1,14 @@
-import { startCluster } from '../../testkit/topologies/index.mjs';
-import { Callers } from '../lib/callers.mjs';
-import { measure } from '../lib/measure.mjs';
-import { waitsOf } from '../lib/numbers.mjs';
-import { columns } from './nodes.mjs';
-import { isOwn, locks } from './takes.mjs';
+import { startCluster } from '../../testkit/topologies/index.ts';
+import { Callers } from '../lib/callers.ts';
+import { measure } from '../lib/measure.ts';
+import { waitsOf } from '../lib/numbers.ts';
+import { columns } from './nodes.ts';
+import { isOwn, locks } from './takes.ts';
 
 /**
  * Callers of one process that never have to wait for each other.
  *
- * @param {import('./index.mjs').RoundContext} context
+ * @param {import('./index.ts').RoundContext} context
  * @param {number} count
  * @param {(caller: number, turn: number) => string} keyOf
  * @param {number} [limit] how many callers of a key may be inside
@@ -28,7 +28,7 @@ export async function onFreeKeys({ open, counters, repeat }, count, keyOf, limit
   });
 }
 
-/** @type {import('./index.mjs').Workload} */
+/** @type {import('./index.ts').Workload} */
 export const single = {
   name: 'single',
   title: 'One caller, a new key each time',
@@ -37,7 +37,7 @@ export const single = {
   run: (context) => onFreeKeys(context, 1, (_, turn) => `key:${turn}`),
 };
 
-/** @type {import('./index.mjs').Workload} */
+/** @type {import('./index.ts').Workload} */
 export const ownKeys = {
   name: 'own-keys',
   title: '64 callers of one process, each on a key of its own',
@@ -46,7 +46,7 @@ export const ownKeys = {
   run: (context) => onFreeKeys(context, 64, (caller) => `key:${caller}`),
 };
 
-/** @type {import('./index.mjs').Workload} */
+/** @type {import('./index.ts').Workload} */
 export const ownKeys8 = {
   name: 'own-keys-8',
   title: '8 callers of one process, each on a key of its own',
@@ -55,7 +55,7 @@ export const ownKeys8 = {
   run: (context) => onFreeKeys(context, 8, (caller) => `key:${caller}`),
 };
 
-/** @type {import('./index.mjs').Workload} */
+/** @type {import('./index.ts').Workload} */
 export const ownKeysSemaphore = {
   ...ownKeys,
   name: 'own-keys-semaphore',
@@ -63,7 +63,7 @@ export const ownKeysSemaphore = {
   takes: ({ group }) => group === 'semaphore',
 };
 
-/** @type {import('./index.mjs').Workload} */
+/** @type {import('./index.ts').Workload} */
 export const ownKeysCluster = {
   ...ownKeys,
   name: 'own-keys-cluster',
@@ -76,7 +76,7 @@ export const ownKeysCluster = {
   },
 };
 
-/** @type {import('./index.mjs').Workload} */
+/** @type {import('./index.ts').Workload} */
 export const ownKeysNodes = {
   ...ownKeys,
   name: 'own-keys-nodes',

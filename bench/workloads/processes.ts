@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Callers } from '../lib/callers.mjs';
-import { checkNoOverlap } from '../lib/exclusion.mjs';
-import { measure, ownCpuMs } from '../lib/measure.mjs';
-import { waitsOf } from '../lib/numbers.mjs';
-import { DELAY_MS, startSlowLink } from '../lib/slow-link.mjs';
-import { permits } from '../competitors/semaphores.mjs';
-import { readers } from '../competitors/read-write.mjs';
-import { usualColumns } from '../lib/table.mjs';
-import { waiting } from './takes.mjs';
+import { Callers } from '../lib/callers.ts';
+import { checkNoOverlap } from '../lib/exclusion.ts';
+import { measure, ownCpuMs } from '../lib/measure.ts';
+import { waitsOf } from '../lib/numbers.ts';
+import { DELAY_MS, startSlowLink } from '../lib/slow-link.ts';
+import { permits } from '../competitors/semaphores.ts';
+import { readers } from '../competitors/read-write.ts';
+import { usualColumns } from '../lib/table.ts';
+import { waiting } from './takes.ts';
 
 const count = 4;
 const usualCallers = 25;
@@ -25,11 +25,11 @@ const usualCallers = 25;
 /**
  * Processes whose callers want one key again and again.
  *
- * @param {Pick<import('./index.mjs').Workload, 'name' | 'title' | 'takes' | 'columns' | 'retryMs'>} about
+ * @param {Pick<import('./index.ts').Workload, 'name' | 'title' | 'takes' | 'columns' | 'retryMs'>} about
  * @param {number} [limit] how many permits the lock has
  * @param {(url: string) => Promise<string>} [reach] gives the URL under which the processes reach Redis
  * @param {number} [callersEach] how many callers each process has
- * @returns {import('./index.mjs').Workload}
+ * @returns {import('./index.ts').Workload}
  */
 function contended(about, limit = 1, reach = async (url) => url, callersEach = usualCallers) {
   return {

@@ -1,12 +1,12 @@
-import { startRedis } from '../../testkit/servers/index.mjs';
-import { isInSync } from '../../testkit/topologies/ask.mjs';
-import { diskless } from '../../testkit/topologies/nodes.mjs';
-import { until } from '../../testkit/until.mjs';
-import { DELAY_MS, startSlowLink } from '../lib/slow-link.mjs';
-import { behindProxy } from './distant.mjs';
-import { columns } from './nodes.mjs';
+import { startRedis } from '../../testkit/servers/index.ts';
+import { isInSync } from '../../testkit/topologies/ask.ts';
+import { diskless } from '../../testkit/topologies/nodes.ts';
+import { until } from '../../testkit/until.ts';
+import { DELAY_MS, startSlowLink } from '../lib/slow-link.ts';
+import { behindProxy } from './distant.ts';
+import { columns } from './nodes.ts';
 
-/** @type {import('./index.mjs').Workload} */
+/** @type {import('./index.ts').Workload} */
 export const replicated = {
   name: 'replicated',
   title: `64 callers, a key each, on a master with a replica, ${DELAY_MS} ms added to each round trip`,

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { importLibrary } from '../competitors/own.mjs';
-import { ttlMs } from '../competitors/ttl.mjs';
-import { measure } from '../lib/measure.mjs';
-import { isOwn } from './takes.mjs';
+import { importLibrary } from '../competitors/own.ts';
+import { ttlMs } from '../competitors/ttl.ts';
+import { measure } from '../lib/measure.ts';
+import { isOwn } from './takes.ts';
 
 const CONNECTIONS = 64;
 
@@ -25,7 +25,7 @@ const LINES = Array.from({ length: 60 }, (_, at) => ({
  * @typedef {keyof typeof KEYS} Guard
  */
 
-/** @type {import('./index.mjs').Workload[]} */
+/** @type {import('./index.ts').Workload[]} */
 export const routeWorkloads = [
   routeWork('route', 'Express', 'orders'),
   routeWork('route-fastify', 'Fastify', 'orders'),
@@ -45,7 +45,7 @@ export const routeWorkloads = [
  * @param {'orders' | 'repeats' | 'views'} route a view takes no lock, and a repeat is an order that was sent before
  * @param {Guard} [guard] this library's decorator on an order
  * @param {object[]} [lines] what each request and each response also carry
- * @returns {import('./index.mjs').Workload}
+ * @returns {import('./index.ts').Workload}
  */
 function routeWork(name, platform, route, guard = 'Locked', lines) {
   const isIdempotent = guard === 'IdempotentHandler';
@@ -81,7 +81,7 @@ function routeWork(name, platform, route, guard = 'Locked', lines) {
 }
 
 /**
- * @param {import('../lib/workers.mjs').WorkerSide} side
+ * @param {import('../lib/workers.ts').WorkerSide} side
  * @param {boolean} isIdempotent
  * @param {string} json the body of an idempotent request
  */
@@ -128,8 +128,8 @@ function newPayment(body) {
 /**
  * What a competitor adds to the app: a module and a decorator, or a client that the handler calls.
  *
- * @param {import('./index.mjs').RoundContext} context
- * @param {import('./index.mjs').Competitor} competitor
+ * @param {import('./index.ts').RoundContext} context
+ * @param {import('./index.ts').Competitor} competitor
  * @param {Guard} guard
  */
 async function partsOf({ lib, url, open }, competitor, guard) {
@@ -151,7 +151,7 @@ async function partsOf({ lib, url, open }, competitor, guard) {
 /**
  * Locks around the pipes and the handler, as `@LockedHandler` does.
  *
- * @param {Awaited<ReturnType<import('./index.mjs').RoundContext['open']>>} peer
+ * @param {Awaited<ReturnType<import('./index.ts').RoundContext['open']>>} peer
  */
 async function interceptorOf(peer) {
   const { UseInterceptors } = await import('@nestjs/common');
@@ -172,8 +172,8 @@ async function interceptorOf(peer) {
 /**
  * Starts an app with one route that works under a lock and one that doesn't, and returns its URL.
  *
- * @param {import('./index.mjs').RoundContext} context
- * @param {import('./index.mjs').Competitor} competitor
+ * @param {import('./index.ts').RoundContext} context
+ * @param {import('./index.ts').Competitor} competitor
  * @param {Platform} platform
  * @param {Guard} guard
  * @param {() => object} work

@@ -1,7 +1,7 @@
 // Callers of one process that share their keys, and all fit in.
-import { readers } from '../competitors/read-write.mjs';
-import { permits } from '../competitors/semaphores.mjs';
-import { onFreeKeys } from './own-keys.mjs';
+import { readers } from '../competitors/read-write.ts';
+import { permits } from '../competitors/semaphores.ts';
+import { onFreeKeys } from './own-keys.ts';
 
 /** @type {[name: string, title: string, group: string, keys: number, callers: number, limit: number][]} */
 const SHARED_KEYS = [
@@ -11,7 +11,7 @@ const SHARED_KEYS = [
   ['coalesce', '64 callers share the runs of one key', 'coalesce', 1, 64, Infinity],
 ];
 
-/** @type {import('./index.mjs').Workload[]} */
+/** @type {import('./index.ts').Workload[]} */
 export const sharedKeysWorkloads = SHARED_KEYS.map(([name, title, group, keys, callers, limit]) => ({
   name,
   title,

@@ -1,12 +1,12 @@
-import { Callers } from '../lib/callers.mjs';
-import { measure } from '../lib/measure.mjs';
-import { waitsOf } from '../lib/numbers.mjs';
-import { waiting } from './takes.mjs';
+import { Callers } from '../lib/callers.ts';
+import { measure } from '../lib/measure.ts';
+import { waitsOf } from '../lib/numbers.ts';
+import { waiting } from './takes.ts';
 
 /**
  * Callers who acquire and release again and again, in one process.
  *
- * @param {import('./index.mjs').RoundContext} context
+ * @param {import('./index.ts').RoundContext} context
  * @param {number} count
  * @param {(caller: number, turn: number) => string} keyOf
  */
@@ -24,7 +24,7 @@ export async function sustain({ open, counters, seconds, quick }, count, keyOf) 
 /**
  * @param {number} count
  * @param {number} retryMs longer is better here: who has just released takes the lock again, and the others disturb
- * @returns {import('./index.mjs').Workload}
+ * @returns {import('./index.ts').Workload}
  */
 function onOneKey(count, retryMs) {
   return {

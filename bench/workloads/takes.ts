@@ -1,4 +1,4 @@
-/** @typedef {import('../competitors/index.mjs').Competitor} Competitor */
+/** @typedef {import('../competitors/index.ts').Competitor} Competitor */
 
 /** @param {Competitor} competitor */
 export const locks = ({ group }) => group === 'own' || group === 'floor' || group === 'peer';

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { measure } from '../lib/measure.mjs';
-import { waitsOf } from '../lib/numbers.mjs';
-import { usualColumns } from '../lib/table.mjs';
-import { waiting } from './takes.mjs';
+import { measure } from '../lib/measure.ts';
+import { waitsOf } from '../lib/numbers.ts';
+import { usualColumns } from '../lib/table.ts';
+import { waiting } from './takes.ts';
 
-/** @type {import('./index.mjs').Workload} */
+/** @type {import('./index.ts').Workload} */
 export const wake = {
   name: 'wake',
   title: 'Release until the waiter in another client runs',

@@ -2,12 +2,12 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Network } from '../../testkit/network/network.mjs';
-import { ask } from '../../testkit/topologies/ask.mjs';
-import { until } from '../../testkit/until.mjs';
+import { Network } from '../../testkit/network/network.ts';
+import { ask } from '../../testkit/topologies/ask.ts';
+import { until } from '../../testkit/until.ts';
 
-/** @typedef {import('../../testkit/servers/redis-server.mjs').RedisServer} RedisServer */
-/** @typedef {import('../../testkit/cleanup.mjs').Cleanup} Cleanup */
+/** @typedef {import('../../testkit/servers/redis-server.ts').RedisServer} RedisServer */
+/** @typedef {import('../../testkit/cleanup.ts').Cleanup} Cleanup */
 
 const USER = 'locks';
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 // Processes contend for locks while servers and processes fail. A seed picks the faults. See docs/how-it-is-tested.md.
-import { runCommand } from '../../testkit/campaign/command.mjs';
-import { switchIoredis } from '../../testkit/switch-ioredis.mjs';
-import { figuresOf } from './report.mjs';
-import { readOptions, USAGE } from './options.mjs';
-import { run } from './run.mjs';
+import { runCommand } from '../../testkit/campaign/command.ts';
+import { switchIoredis } from '../../testkit/switch-ioredis.ts';
+import { figuresOf } from './report.ts';
+import { readOptions, USAGE } from './options.ts';
+import { run } from './run.ts';
 
 await switchIoredis();
 await runCommand({

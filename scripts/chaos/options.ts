@@ -1,4 +1,4 @@
-import { oneOf, readCampaign } from '../../testkit/campaign/options.mjs';
+import { oneOf, readCampaign } from '../../testkit/campaign/options.ts';
 
 export const TOPOLOGIES = /** @type {const} */ (['single', 'sentinel', 'cluster', 'redlock']);
 

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { Redis } from 'ioredis';
-import { refuseWrites } from '../../testkit/campaign/refusals.mjs';
-import { until } from '../../testkit/until.mjs';
+import { refuseWrites } from '../../testkit/campaign/refusals.ts';
+import { until } from '../../testkit/until.ts';
 
 /** How long to wait for an expected event on a busy machine, in ms. */
 const PATIENCE_MS = 15_000;
@@ -14,8 +14,8 @@ const ttl = 8 * PATIENCE_MS;
  * Makes all servers refuse writes from just before a payment and a task run finish until the library logs the refusal.
  * The payment and the task use a separate client, because the workers' leases are too short to outlast the refusal.
  *
- * @param {Pick<import('./topologies.mjs').Servers, 'options' | 'nodes'>} servers
- * @param {import('../../testkit/campaign/refusals.mjs').Refusal} refusal
+ * @param {Pick<import('./topologies.ts').Servers, 'options' | 'nodes'>} servers
+ * @param {import('../../testkit/campaign/refusals.ts').Refusal} refusal
  * @param {string} [library] the path of another copy of the library
  * @returns {Promise<string[]>} the broken rules
  */

@@ -1,16 +1,16 @@
-import { faultsInjected, zero } from '../../testkit/campaign/figures.mjs';
-import { checkHistory } from '../../testkit/history/history.mjs';
-import { checkPayments } from '../../testkit/history/payments.mjs';
+import { faultsInjected, zero } from '../../testkit/campaign/figures.ts';
+import { checkHistory } from '../../testkit/history/history.ts';
+import { checkPayments } from '../../testkit/history/payments.ts';
 
-/** @typedef {import('../../testkit/history/critical-section.mjs').HoldRecord} HoldRecord */
+/** @typedef {import('../../testkit/history/critical-section.ts').HoldRecord} HoldRecord */
 
 /**
  * The results of a run.
  *
  * @typedef {object} Run
  * @property {readonly HoldRecord[]} holds
- * @property {readonly import('../../testkit/history/payments.mjs').Paid[] | undefined} paid undefined if the store keeps no results
- * @property {readonly import('../../testkit/history/payments.mjs').Span[]} losses the faults that may have lost results
+ * @property {readonly import('../../testkit/history/payments.ts').Paid[] | undefined} paid undefined if the store keeps no results
+ * @property {readonly import('../../testkit/history/payments.ts').Span[]} losses the faults that may have lost results
  * @property {Record<string, number>} counters the final value of each key's counter
  * @property {Record<string, number>} faults the number injected of each kind
  * @property {number} ms how long faults were injected, excluding refusals, whose duration depends on the library
@@ -35,7 +35,7 @@ const LONGEST_BETWEEN_FAULTS_MS = 5_000;
  * The figures of a run.
  *
  * @param {Run} run
- * @returns {import('../../testkit/campaign/figures.mjs').Figure[]}
+ * @returns {import('../../testkit/campaign/figures.ts').Figure[]}
  */
 export function figuresOf({ holds, paid, losses, counters, faults, ms, asked, mishandled, leftovers, crashes }) {
   const violations = checkHistory(holds, counters);

@@ -1,18 +1,18 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inject } from '../../testkit/campaign/inject.mjs';
-import { clock } from '../../testkit/history/critical-section.mjs';
-import { FencedCounter } from '../../testkit/history/fenced-counter.mjs';
-import { startRedis } from '../../testkit/servers/index.mjs';
-import { ask } from '../../testkit/topologies/ask.mjs';
-import { natBefore, rotatingUser } from './access.mjs';
-import { LEASES_MS, LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.mjs';
-import { refuseDuringWork } from './refusal.mjs';
-import { contendedOf, leastContended } from './report.mjs';
-import { at, start } from './topologies.mjs';
-import { Workers } from './workers.mjs';
+import { inject } from '../../testkit/campaign/inject.ts';
+import { clock } from '../../testkit/history/critical-section.ts';
+import { FencedCounter } from '../../testkit/history/fenced-counter.ts';
+import { startRedis } from '../../testkit/servers/index.ts';
+import { ask } from '../../testkit/topologies/ask.ts';
+import { natBefore, rotatingUser } from './access.ts';
+import { LEASES_MS, LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.ts';
+import { refuseDuringWork } from './refusal.ts';
+import { contendedOf, leastContended } from './report.ts';
+import { at, start } from './topologies.ts';
+import { Workers } from './workers.ts';
 
-/** @typedef {import('./topologies.mjs').Servers} Servers */
+/** @typedef {import('./topologies.ts').Servers} Servers */
 
 const PROCESSES = 4;
 const CALLERS = 5;
@@ -32,11 +32,11 @@ const ENDS_BY_ITSELF_MS = 20_000;
 /**
  * Lets processes contend for locks while faults are injected, one after another.
  *
- * @param {Pick<ReturnType<typeof import('./options.mjs').readOptions>, 'ms' | 'topology' | 'seed'>} options
- * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+ * @param {Pick<ReturnType<typeof import('./options.ts').readOptions>, 'ms' | 'topology' | 'seed'>} options
+ * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
  * @param {{ library?: string, said?: (line: string) => void }} [more] `library` is the path of another copy of the
  *   library
- * @returns {Promise<import('./report.mjs').Run>}
+ * @returns {Promise<import('./report.ts').Run>}
  */
 export async function run({ ms, topology, seed }, cleanup, { library, said = () => undefined } = {}) {
   const user = rotatingUser(cleanup);
@@ -70,7 +70,7 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
   /** @type {string[]} */
   const mishandled = [];
   let refusedMs = 0;
-  /** @type {Record<string, import('../../testkit/campaign/inject.mjs').Fault>} */
+  /** @type {Record<string, import('../../testkit/campaign/inject.ts').Fault>} */
   const faults = {
     ...servers.faults,
     'connections forgotten': nat.forget,
@@ -84,7 +84,7 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
       refusedMs += clock() - began;
     },
   };
-  /** @type {import('../../testkit/history/payments.mjs').Span[]} */
+  /** @type {import('../../testkit/history/payments.ts').Span[]} */
   const losses = [];
   for (const [name, fault] of Object.entries(faults)) {
     if (!LOSES_DATA.has(name)) continue;

@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { REFUSALS } from '../../testkit/campaign/refusals.mjs';
-import { findFaketime, startRedis } from '../../testkit/servers/index.mjs';
-import { ask, isInSync } from '../../testkit/topologies/ask.mjs';
-import { startCluster, startSentinelGroup } from '../../testkit/topologies/index.mjs';
-import { stopAll, together } from '../../testkit/topologies/nodes.mjs';
-import { until } from '../../testkit/until.mjs';
-import { LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.mjs';
+import { REFUSALS } from '../../testkit/campaign/refusals.ts';
+import { findFaketime, startRedis } from '../../testkit/servers/index.ts';
+import { ask, isInSync } from '../../testkit/topologies/ask.ts';
+import { startCluster, startSentinelGroup } from '../../testkit/topologies/index.ts';
+import { stopAll, together } from '../../testkit/topologies/nodes.ts';
+import { until } from '../../testkit/until.ts';
+import { LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.ts';
 
-/** @typedef {import('../../testkit/servers/redis-server.mjs').RedisServer} RedisServer */
+/** @typedef {import('../../testkit/servers/redis-server.ts').RedisServer} RedisServer */
 
-/** @typedef {import('../../testkit/campaign/inject.mjs').Fault} Fault its promise settles when the fault is over */
+/** @typedef {import('../../testkit/campaign/inject.ts').Fault} Fault its promise settles when the fault is over */
 
 /**
  * @typedef {object} Servers
@@ -18,7 +18,7 @@ import { LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.mjs';
  *   through a NAT
  * @property {readonly RedisServer[]} nodes all servers that may store locks
  * @property {Record<string, Fault>} faults
- * @property {readonly import('../../testkit/campaign/refusals.mjs').Refusal[]} refusals the refusals that cause no failover
+ * @property {readonly import('../../testkit/campaign/refusals.ts').Refusal[]} refusals the refusals that cause no failover
  * @property {boolean} shares whether the topology supports semaphores, read/write locks and idempotent calls
  * @property {() => Promise<void>} stop
  */
@@ -46,7 +46,7 @@ const LISTENING_AFTER_MS = 2_000;
 /** Short enough that the library checks idle connections between two faults, in ms. */
 const keepAlive = 1_000;
 
-/** @type {Record<import('./options.mjs').Topology, (args: string[]) => Promise<Servers>>} */
+/** @type {Record<import('./options.ts').Topology, (args: string[]) => Promise<Servers>>} */
 export const start = { single, sentinel, cluster, redlock };
 
 /**

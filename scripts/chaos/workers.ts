@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { clock } from '../../testkit/history/critical-section.mjs';
-import { holdsOf } from '../../testkit/history/history.mjs';
-import { Janitor } from '../../testkit/janitor.mjs';
+import { clock } from '../../testkit/history/critical-section.ts';
+import { holdsOf } from '../../testkit/history/history.ts';
+import { Janitor } from '../../testkit/janitor.ts';
 
-const SCRIPT = fileURLToPath(new URL('../../testkit/history/worker.mjs', import.meta.url));
+const SCRIPT = fileURLToPath(new URL('../../testkit/history/worker.ts', import.meta.url));
 
 /** How long a process may take to exit, and all processes to acquire a lock on a busy machine, in ms. */
 const ENDS_WITHIN_MS = 30_000;
@@ -54,7 +54,7 @@ class Worker {
 
   get paid() {
     const said = /** @type {unknown[]} */ (this.#said.filter(({ event }) => event === 'paid'));
-    return /** @type {import('../../testkit/history/payments.mjs').Paid[]} */ (said);
+    return /** @type {import('../../testkit/history/payments.ts').Paid[]} */ (said);
   }
 
   /** Asks the process what it is waiting for. */

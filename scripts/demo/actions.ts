@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { burst } from './burst.mjs';
+import { burst } from './burst.ts';
 
 /** Actions wait this long, so that the node that forwarded one gets its response before it may be killed. */
 const answerMs = 200;
@@ -7,12 +7,12 @@ const answerMs = 200;
 /**
  * The actions behind the buttons on the sale's page. Each tells all viewers when it begins, and how it ends.
  *
- * @param {import('./control.mjs').Control} control
- * @param {import('./sale.mjs').Where} where
- * @param {import('./servers.mjs').Server} redis
- * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+ * @param {import('./control.ts').Control} control
+ * @param {import('./sale.ts').Where} where
+ * @param {import('./servers.ts').Server} redis
+ * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
  * @param {number} [awayMs] how long a killed node stays down
- * @returns {Record<string, import('./control.mjs').Action>}
+ * @returns {Record<string, import('./control.ts').Action>}
  */
 export function actions(control, where, redis, cleanup, awayMs = 5_000) {
   /** The names of what an action is working on: the burst, Redis or a node. @type {Set<string>} */

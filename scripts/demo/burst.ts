@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Clicks, pathOf } from '../../testkit/sale/clicks.mjs';
-import { newSale } from './sale.mjs';
+import { Clicks, pathOf } from '../../testkit/sale/clicks.ts';
+import { newSale } from './sale.ts';
 
 const stock = 2_000;
 const seconds = 15;
@@ -12,9 +12,9 @@ const patience = 1_000;
 /**
  * Runs a sale that lasts long enough to watch it and to kill a node or Redis.
  *
- * @param {import('../../testkit/sale/clicks.mjs').Route} route
- * @param {import('./sale.mjs').Where} where
- * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/sale/clicks.ts').Route} route
+ * @param {import('./sale.ts').Where} where
+ * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
  * @returns {Promise<string>} how the burst ended, for the user
  */
 export async function burst(route, where, cleanup) {

@@ -1,19 +1,19 @@
-import { routes } from '../../testkit/sale/clicks.mjs';
-import { watchedSeconds } from './cron.mjs';
-import { sale } from './sale.mjs';
+import { routes } from '../../testkit/sale/clicks.ts';
+import { watchedSeconds } from './cron.ts';
+import { sale } from './sale.ts';
 
 const expectedAnswers = ['201', '202', '400', '429'];
 
-/** @typedef {import('../../testkit/sale/clicks.mjs').Route} Route */
+/** @typedef {import('../../testkit/sale/clicks.ts').Route} Route */
 
 /**
  * @typedef {object} Results what --json prints
- * @property {Record<Route, import('./sale.mjs').SaleResult>} unprotected
- * @property {Record<Route, import('./sale.mjs').SaleResult>} protected
- * @property {Record<Route, import('./speed.mjs').Speed>} speed
- * @property {import('./cron.mjs').CronResult} cron
+ * @property {Record<Route, import('./sale.ts').SaleResult>} unprotected
+ * @property {Record<Route, import('./sale.ts').SaleResult>} protected
+ * @property {Record<Route, import('./speed.ts').Speed>} speed
+ * @property {import('./cron.ts').CronResult} cron
  * @property {{ ms: number, ttl: number }} takeover
- * @property {import('./killed-run.mjs').KilledRun} killedRun
+ * @property {import('./killed-run.ts').KilledRun} killedRun
  */
 
 /**
@@ -65,7 +65,7 @@ export function brokenClaims({ unprotected, protected: guarded, speed, cron, tak
   return claims.filter(([, holds]) => !holds).map(([claim]) => claim);
 }
 
-/** @param {import('./sale.mjs').SaleResult} result */
+/** @param {import('./sale.ts').SaleResult} result */
 function sellsAll({ orders, duplicates, oversold }) {
   return orders === sale.stock && duplicates === 0 && oversold === 0;
 }

@@ -36,7 +36,7 @@ export class Control {
     return message;
   }
 
-  /** @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup @returns {Promise<string>} the server's URL */
+  /** @param {import('../../testkit/cleanup.ts').Cleanup} cleanup @returns {Promise<string>} the server's URL */
   async listen(cleanup) {
     this.#server.listen(0, '127.0.0.1');
     await once(this.#server, 'listening');

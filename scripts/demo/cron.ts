@@ -13,7 +13,7 @@ export const watchedSeconds = 22;
 /**
  * Watches the scheduled job on all nodes.
  *
- * @param {import('../../testkit/sale/nodes.mjs').Nodes} nodes
+ * @param {import('../../testkit/sale/nodes.ts').Nodes} nodes
  * @param {(second: number) => void} tell called every second
  */
 export async function watchCron(nodes, tell) {
@@ -27,7 +27,7 @@ export async function watchCron(nodes, tell) {
 }
 
 /**
- * @param {import('../../testkit/sale/node.mjs').NodeStats[]} stats of each node
+ * @param {import('../../testkit/sale/node.ts').NodeStats[]} stats of each node
  * @param {number} first the first second to count, in Unix time
  * @param {number} last the last second to count
  * @returns {{ result: CronResult, wrongTicks: number }} `wrongTicks` counts the ticks without exactly one run

@@ -10,7 +10,7 @@ export const connectionsPerNode = 32;
 /**
  * All users click at the same moment, each on all nodes. Clicks queue when no connection is free.
  *
- * @param {import('../../testkit/sale/clicks.mjs').Clicks} clicks
+ * @param {import('../../testkit/sale/clicks.ts').Clicks} clicks
  * @param {string[]} urls of the route on each node
  * @param {number} users
  * @returns {Promise<Rush>}

@@ -1,9 +1,9 @@
-import { routes } from '../../testkit/sale/clicks.mjs';
-import { textTable } from '../../testkit/table.mjs';
-import { sale } from './sale.mjs';
-import { rounds, speedSale } from './speed.mjs';
+import { routes } from '../../testkit/sale/clicks.ts';
+import { textTable } from '../../testkit/table.ts';
+import { sale } from './sale.ts';
+import { rounds, speedSale } from './speed.ts';
 
-/** The routes' display names. @type {Record<import('../../testkit/sale/clicks.mjs').Route, string>} */
+/** The routes' display names. @type {Record<import('../../testkit/sale/clicks.ts').Route, string>} */
 export const routeNames = {
   'in-process': 'mutex per process',
   simple: '@Locked, not renewed',
@@ -14,7 +14,7 @@ export const routeNames = {
 /**
  * Formats the closing summary, for a reader who has only run the demo.
  *
- * @param {import('./claims.mjs').Results} results
+ * @param {import('./claims.ts').Results} results
  */
 export function ending({ unprotected, protected: guarded, speed, cron, takeover, killedRun }) {
   const { 'in-process': mutex, locked } = unprotected;
@@ -55,7 +55,7 @@ const orders = (count) => (count === 1 ? '1 order' : `${count || 'no'} orders`);
 /** @param {number} ms */
 const seconds = (ms) => `${(ms / 1_000).toFixed(1)} s`;
 
-/** @param {import('./claims.mjs').Results['speed']} speed */
+/** @param {import('./claims.ts').Results['speed']} speed */
 function speedTable(speed) {
   const head = ['route', 'responses/s', 'median wait', 'p99 wait', 'all orders saved in'];
   const rows = routes.map((route) => {

@@ -2,22 +2,22 @@
 // Runs a flash sale on three nodes, a scheduled job and a crash, then prints a summary. `--json` prints the figures as
 // the last line. `--open` keeps the pages, nodes and servers up until Ctrl-C, and enables the sale page's buttons.
 import open from 'open';
-import { Cleanup, cleanUpOnSignals } from '../../testkit/cleanup.mjs';
-import { GivenServerError } from '../../testkit/servers/given-servers.mjs';
-import { Progress } from '../../testkit/progress.mjs';
-import { routes } from '../../testkit/sale/clicks.mjs';
-import { createDatabase } from '../../testkit/sale/database.mjs';
-import { Nodes } from '../../testkit/sale/nodes.mjs';
-import { actions } from './actions.mjs';
-import { brokenClaims } from './claims.mjs';
-import { Control, measuring } from './control.mjs';
-import { watchCron, watchedSeconds } from './cron.mjs';
-import { ending, routeNames } from './ending.mjs';
-import { killRun } from './killed-run.mjs';
-import { runSale, showApiExamples, stockApiExamples } from './sale.mjs';
-import { startServers } from './servers.mjs';
-import { measureSpeed, turns } from './speed.mjs';
-import { measureTakeover } from './takeover.mjs';
+import { Cleanup, cleanUpOnSignals } from '../../testkit/cleanup.ts';
+import { GivenServerError } from '../../testkit/servers/given-servers.ts';
+import { Progress } from '../../testkit/progress.ts';
+import { routes } from '../../testkit/sale/clicks.ts';
+import { createDatabase } from '../../testkit/sale/database.ts';
+import { Nodes } from '../../testkit/sale/nodes.ts';
+import { actions } from './actions.ts';
+import { brokenClaims } from './claims.ts';
+import { Control, measuring } from './control.ts';
+import { watchCron, watchedSeconds } from './cron.ts';
+import { ending, routeNames } from './ending.ts';
+import { killRun } from './killed-run.ts';
+import { runSale, showApiExamples, stockApiExamples } from './sale.ts';
+import { startServers } from './servers.ts';
+import { measureSpeed, turns } from './speed.ts';
+import { measureTakeover } from './takeover.ts';
 
 const json = process.argv.includes('--json');
 const staysOpen = process.argv.includes('--open');
@@ -44,10 +44,10 @@ async function step(label, work) {
  *
  * @template T
  * @param {string} label
- * @param {(route: import('../../testkit/sale/clicks.mjs').Route) => Promise<T>} work
+ * @param {(route: import('../../testkit/sale/clicks.ts').Route) => Promise<T>} work
  */
 async function byEachRoute(label, work) {
-  const results = /** @type {Record<import('../../testkit/sale/clicks.mjs').Route, T>} */ ({});
+  const results = /** @type {Record<import('../../testkit/sale/clicks.ts').Route, T>} */ ({});
   for (const route of routes) results[route] = await step(`${label}: ${routeNames[route]}`, () => work(route));
   return results;
 }
@@ -55,7 +55,7 @@ async function byEachRoute(label, work) {
 /**
  * Starts three nodes with their own database and key prefix, and runs a sale on each route.
  *
- * @param {import('./servers.mjs').Servers} servers
+ * @param {import('./servers.ts').Servers} servers
  * @param {'on' | 'off'} safetyNets
  * @param {NodeJS.ProcessEnv} buttons the variable that turns on the page's buttons, if any
  */
@@ -76,7 +76,7 @@ async function startAndSell(servers, safetyNets, buttons = {}) {
   return { where, sales: await byEachRoute(label, (route) => runSale(route, where)) };
 }
 
-/** @param {import('./servers.mjs').Servers} servers */
+/** @param {import('./servers.ts').Servers} servers */
 async function sellWithSafetyNets(servers) {
   const buttons = staysOpen ? { DEMO_CONTROL_URL: await control.listen(cleanup) } : {};
   control.tell(measuring);
@@ -88,8 +88,8 @@ async function sellWithSafetyNets(servers) {
 }
 
 /**
- * @param {import('./servers.mjs').Servers} servers
- * @param {import('./sale.mjs').Where} where its nodes are stopped afterwards
+ * @param {import('./servers.ts').Servers} servers
+ * @param {import('./sale.ts').Where} where its nodes are stopped afterwards
  */
 async function watchJobAndCrashes({ redis, name }, where) {
   const [{ result: cron, wrongTicks }, takeover] = await Promise.all([

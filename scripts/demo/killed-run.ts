@@ -16,7 +16,7 @@ const ttl = 10_000;
 /**
  * Kills the node that is running the report, and waits until another one has finished that tick.
  *
- * @param {{ nodes: import('../../testkit/sale/nodes.mjs').Nodes, database: import('../../testkit/sale/database.mjs').Database }} where
+ * @param {{ nodes: import('../../testkit/sale/nodes.ts').Nodes, database: import('../../testkit/sale/database.ts').Database }} where
  * @returns {Promise<KilledRun>}
  */
 export async function killRun({ nodes, database }) {
@@ -30,7 +30,7 @@ export async function killRun({ nodes, database }) {
 /**
  * Kills a node in mid-run. A run takes only a few ms, so a table lock blocks it until the node is dead.
  *
- * @param {import('../../testkit/sale/node.mjs').SaleNode[]} nodes
+ * @param {import('../../testkit/sale/node.ts').SaleNode[]} nodes
  * @param {string} databaseUrl
  */
 async function killInMidRun(nodes, databaseUrl) {
@@ -49,9 +49,9 @@ async function killInMidRun(nodes, databaseUrl) {
 }
 
 /**
- * @param {import('../../testkit/sale/node.mjs').SaleNode[]} nodes
+ * @param {import('../../testkit/sale/node.ts').SaleNode[]} nodes
  * @param {string} what for the error
- * @param {(run: import('../../testkit/sale/node.mjs').Firing) => boolean} matches
+ * @param {(run: import('../../testkit/sale/node.ts').Firing) => boolean} matches
  */
 async function findRun(nodes, what, matches) {
   for (const deadline = Date.now() + 60_000; Date.now() < deadline; await sleep(100)) {

@@ -1,17 +1,17 @@
 import { Redis } from 'ioredis';
-import { Clicks, pathOf } from '../../testkit/sale/clicks.mjs';
-import { until } from '../../testkit/until.mjs';
-import { connectionsPerNode, rush } from './crowd.mjs';
+import { Clicks, pathOf } from '../../testkit/sale/clicks.ts';
+import { until } from '../../testkit/until.ts';
+import { connectionsPerNode, rush } from './crowd.ts';
 
 /** Each user clicks once on each of three nodes. */
 export const sale = { stock: 100, users: 300, clicks: 3 };
 
-/** @typedef {import('../../testkit/sale/clicks.mjs').Route} Route */
+/** @typedef {import('../../testkit/sale/clicks.ts').Route} Route */
 
 /**
  * @typedef {object} Where
- * @property {import('../../testkit/sale/nodes.mjs').Nodes} nodes
- * @property {import('../../testkit/sale/database.mjs').Database} database
+ * @property {import('../../testkit/sale/nodes.ts').Nodes} nodes
+ * @property {import('../../testkit/sale/database.ts').Database} database
  */
 
 /**

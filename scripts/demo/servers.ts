@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { checkGivenServers, deleteKeys, dropDatabases, explain } from '../../testkit/servers/given-servers.mjs';
-import { createDatabase } from '../../testkit/sale/database.mjs';
-import { startMariadb, startRedis } from '../../testkit/servers/index.mjs';
+import { checkGivenServers, deleteKeys, dropDatabases, explain } from '../../testkit/servers/given-servers.ts';
+import { createDatabase } from '../../testkit/sale/database.ts';
+import { startMariadb, startRedis } from '../../testkit/servers/index.ts';
 
 /** @typedef {Awaited<ReturnType<typeof startServers>>} Servers */
 /** @typedef {{ url: string, restart?: () => Promise<void> }} Server only a private server may be restarted */
@@ -13,7 +13,7 @@ const durable = ['--appendonly', 'yes', '--appendfsync', 'always'];
  * Starts private servers, or uses those at REDIS_URL and DATABASE_URL. The cleanup removes whatever has the returned
  * `name` from the latter.
  *
- * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
  * @param {(line: string) => void} tell
  * @returns {Promise<{ redis: Server, database: Server, name: string }>}
  */
@@ -45,8 +45,8 @@ export async function startServers(cleanup, tell) {
 }
 
 /**
- * @param {Promise<import('../../testkit/servers/server-process.mjs').ServerProcess & { url: string }>} starting
- * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+ * @param {Promise<import('../../testkit/servers/server-process.ts').ServerProcess & { url: string }>} starting
+ * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
  * @returns {Promise<Server>}
  */
 async function privateServer(starting, cleanup) {

@@ -1,8 +1,8 @@
-import { Clicks, routes } from '../../testkit/sale/clicks.mjs';
-import { connectionsPerNode } from './crowd.mjs';
-import { sell } from './sale.mjs';
+import { Clicks, routes } from '../../testkit/sale/clicks.ts';
+import { connectionsPerNode } from './crowd.ts';
+import { sell } from './sale.ts';
 
-/** @typedef {import('../../testkit/sale/clicks.mjs').Route} Route */
+/** @typedef {import('../../testkit/sale/clicks.ts').Route} Route */
 /** @typedef {{ route: Route, waits: number[], ms: number, written: number }} Sample one sale */
 
 /**
@@ -22,7 +22,7 @@ export const rounds = 4;
 export const turns = Array.from({ length: rounds }, (_, round) => (round % 2 ? routes.toReversed() : routes)).flat();
 
 /**
- * @param {import('./sale.mjs').Where} where nodes that have already run a sale on every route
+ * @param {import('./sale.ts').Where} where nodes that have already run a sale on every route
  * @param {() => void} onTurn called after each turn
  */
 export async function measureSpeed(where, onTurn) {

@@ -1,9 +1,9 @@
 import { fileURLToPath } from 'node:url';
 import { createLockClient } from 'nestjs-redis-lock';
-import { Child } from '../../testkit/child.mjs';
-import { readyWithinMs } from '../../testkit/servers/server-process.mjs';
+import { Child } from '../../testkit/child.ts';
+import { readyWithinMs } from '../../testkit/servers/server-process.ts';
 
-const holderScript = fileURLToPath(new URL('lock-holder.mjs', import.meta.url));
+const holderScript = fileURLToPath(new URL('lock-holder.ts', import.meta.url));
 const key = 'takeover';
 const ttl = 3_000;
 
@@ -11,7 +11,7 @@ const ttl = 3_000;
  * Kills a lock's holder while another client waits. The kill comes right after a renewal, which is the worst case: the
  * whole lease has yet to expire.
  *
- * @param {{ redisUrl: string, prefix: string, cleanup: import('../../testkit/cleanup.mjs').Cleanup }} where
+ * @param {{ redisUrl: string, prefix: string, cleanup: import('../../testkit/cleanup.ts').Cleanup }} where
  * @returns {Promise<{ ms: number, ttl: number }>} how long the next holder waited after the kill
  */
 export async function measureTakeover({ redisUrl, prefix, cleanup }) {

@@ -7,7 +7,7 @@
 import { registerHooks } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { transformFileSync } from '@swc/core';
-import { SWC_OPTIONS } from '../../testkit/swc-options.mjs';
+import { SWC_OPTIONS } from '../../testkit/swc-options.ts';
 
 const SOURCE = new URL('../../libs/redis-lock/src', import.meta.url).href;
 

@@ -2,9 +2,9 @@ import assert from 'node:assert';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { until } from '../../testkit/until.mjs';
-import { inStyleOf } from './page-app.mjs';
-import { withRedis, withTwoNodes } from './running-app.mjs';
+import { until } from '../../testkit/until.ts';
+import { inStyleOf } from './page-app.ts';
+import { withRedis, withTwoNodes } from './running-app.ts';
 
 const template = fileURLToPath(new URL('app', import.meta.url));
 
@@ -18,9 +18,9 @@ it('loads @nestjs/config', () => expect(new ConfigService({ TTL: '5s' }).get('TT
 /**
  * Builds an app like the one from `nest new`, runs its tests, starts two nodes, and checks locking over HTTP.
  *
- * @param {import('./rows.mjs').AppRow} row
- * @param {import('./project.mjs').Project} project
- * @param {import('./sources.mjs').Sources} sources
+ * @param {import('./rows.ts').AppRow} row
+ * @param {import('./project.ts').Project} project
+ * @param {import('./sources.ts').Sources} sources
  * @param {boolean} [withCli] whether to build with `nest build` instead of `tsc`. The Nest CLI takes longer to install
  *   than all other packages together
  */
@@ -38,8 +38,8 @@ export async function tryApp(row, project, { tarball }, withCli = true) {
 }
 
 /**
- * @param {import('./rows.mjs').AppRow} row
- * @param {import('./project.mjs').Project} project
+ * @param {import('./rows.ts').AppRow} row
+ * @param {import('./project.ts').Project} project
  */
 async function writeSources(row, project) {
   const without = [row.bare && 'health.module.ts', (row.bare ?? row.oldest) && 'metrics.spec.ts'];
@@ -54,8 +54,8 @@ async function writeSources(row, project) {
 }
 
 /**
- * @param {import('./rows.mjs').AppRow} row
- * @param {import('./project.mjs').Project} project
+ * @param {import('./rows.ts').AppRow} row
+ * @param {import('./project.ts').Project} project
  */
 function writeSettings({ esm, runner, oldest }, project) {
   const nodenext = { module: 'nodenext', moduleResolution: 'nodenext', resolvePackageJsonExports: true };
@@ -99,8 +99,8 @@ function writeSettings({ esm, runner, oldest }, project) {
 }
 
 /**
- * @param {import('./rows.mjs').AppRow} row
- * @param {import('./project.mjs').Project} project
+ * @param {import('./rows.ts').AppRow} row
+ * @param {import('./project.ts').Project} project
  * @param {string} url
  */
 async function test({ esm, runner, packages }, project, url) {
@@ -115,7 +115,7 @@ async function test({ esm, runner, packages }, project, url) {
   await project.run('node', [...flags, 'node_modules/jest/bin/jest.js'], env);
 }
 
-/** @param {import('./project.mjs').Project} project */
+/** @param {import('./project.ts').Project} project */
 async function tryOptionalPeers(project) {
   project.write('optional-peers.mjs', await readFile(join(template, 'optional-peers.mjs'), 'utf8'));
   await withRedis(async (url) => void (await project.run('node', ['optional-peers.mjs'], { REDIS_URL: url })));
@@ -132,7 +132,7 @@ async function checkHealth(nodes) {
 }
 
 /**
- * @param {import('./project.mjs').Project} project
+ * @param {import('./project.ts').Project} project
  * @param {boolean} [isBare] the app has no scheduler, so its job is triggered over HTTP
  */
 async function lockOverHttp(project, isBare) {
@@ -157,7 +157,7 @@ async function lockOverHttp(project, isBare) {
   });
 }
 
-/** @param {import('./running-app.mjs').RunningApp} node */
+/** @param {import('./running-app.ts').RunningApp} node */
 async function checkShutdown(node) {
   const stopped = node.printed(/The request waits for SIGTERM/).then(() => node.stop());
   const [late] = await Promise.all([node.ask('edges/late', 'POST'), stopped]);

@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
-import { withRedis } from './running-app.mjs';
+import { withRedis } from './running-app.ts';
 
 /**
  * Runs a Nest application on Bun, installed from the npm package `bun`.
  *
- * @param {import('./rows.mjs').PlainRow} row
- * @param {import('./project.mjs').Project} project
- * @param {import('./sources.mjs').Sources} sources
+ * @param {import('./rows.ts').PlainRow} row
+ * @param {import('./project.ts').Project} project
+ * @param {import('./sources.ts').Sources} sources
  */
 export async function tryBun({ packages }, project, { tarball }) {
   project.write('main.mjs', await readFile(new URL('bun/main.mjs', import.meta.url), 'utf8'));

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { freePort } from '../../testkit/servers/free-port.mjs';
+import { freePort } from '../../testkit/servers/free-port.ts';
 import { root } from '../../testkit/run.mjs';
-import { withRedis } from './running-app.mjs';
+import { withRedis } from './running-app.ts';
 
 /** The files in `test/nest/entry-points` that export the `CHECKS` of a spec, and need no test runner. */
 const FILES = ['grpc-uploads.ts', 'events-and-results.ts'];
@@ -10,9 +10,9 @@ const FILES = ['grpc-uploads.ts', 'events-and-results.ts'];
 /**
  * Runs those checks on another Nest version.
  *
- * @param {import('./rows.mjs').PlainRow} row
- * @param {import('./project.mjs').Project} project
- * @param {import('./sources.mjs').Sources} sources
+ * @param {import('./rows.ts').PlainRow} row
+ * @param {import('./project.ts').Project} project
+ * @param {import('./sources.ts').Sources} sources
  */
 export async function tryChecks({ packages }, project, { tarball }) {
   for (const name of FILES) project.write(name, await readFile(join(root, 'test/nest/entry-points', name), 'utf8'));

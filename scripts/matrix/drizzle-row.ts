@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
-import { startMariadb } from '../../testkit/servers/index.mjs';
+import { startMariadb } from '../../testkit/servers/index.ts';
 
 /**
  * Checks that the library finds Drizzle 1.0, whose classes and files differ from those of the pinned version.
  *
- * @param {import('./rows.mjs').PlainRow} row
- * @param {import('./project.mjs').Project} project
- * @param {import('./sources.mjs').Sources} sources
+ * @param {import('./rows.ts').PlainRow} row
+ * @param {import('./project.ts').Project} project
+ * @param {import('./sources.ts').Sources} sources
  */
 export async function tryDrizzle({ packages }, project, { tarball }) {
   project.write('transactions.mjs', await readFile(new URL('drizzle/transactions.mjs', import.meta.url), 'utf8'));

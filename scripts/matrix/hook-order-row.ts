@@ -1,12 +1,12 @@
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { CheckoutCopy } from '../../testkit/checkout-copy.mjs';
+import { CheckoutCopy } from '../../testkit/checkout-copy.ts';
 
 /**
  * Runs the specs of the order of hooks in a copy of the checkout that has the row's packages.
  *
- * @param {import('./rows.mjs').PlainRow} row
- * @param {import('./project.mjs').Project} project
+ * @param {import('./rows.ts').PlainRow} row
+ * @param {import('./project.ts').Project} project
  */
 export async function tryHookOrder({ packages }, project) {
   project.write('package.json', { private: true, dependencies: packages });
@@ -18,6 +18,6 @@ export async function tryHookOrder({ packages }, project) {
     rmSync(target, { recursive: true });
     renameSync(join(project.folder, 'node_modules', name), target);
   }
-  const tests = [join(copy.folder, 'scripts/test/index.mjs'), 'nest/module/(hook|shutdown)-order'];
+  const tests = [join(copy.folder, 'scripts/test/index.ts'), 'nest/module/(hook|shutdown)-order'];
   await project.run(process.execPath, ['--experimental-vm-modules', ...tests]);
 }

@@ -4,16 +4,16 @@
 // and failed. `--latest` installs the newest version compatible with each pinned one, except in the row `oldest`.
 import { writeFile } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
-import { Cleanup, cleanUpOnSignals } from '../../testkit/cleanup.mjs';
-import { lineOf } from '../../testkit/counts.mjs';
-import { tryApp } from './app-row.mjs';
-import { tryBun } from './bun-row.mjs';
-import { tryChecks } from './checks-row.mjs';
-import { tryDrizzle } from './drizzle-row.mjs';
-import { tryHookOrder } from './hook-order-row.mjs';
-import { tryInstrumented } from './instrumented-row.mjs';
-import { tryAsNewcomer } from './newcomer-row.mjs';
-import { Project } from './project.mjs';
+import { Cleanup, cleanUpOnSignals } from '../../testkit/cleanup.ts';
+import { lineOf } from '../../testkit/counts.ts';
+import { tryApp } from './app-row.ts';
+import { tryBun } from './bun-row.ts';
+import { tryChecks } from './checks-row.ts';
+import { tryDrizzle } from './drizzle-row.ts';
+import { tryHookOrder } from './hook-order-row.ts';
+import { tryInstrumented } from './instrumented-row.ts';
+import { tryAsNewcomer } from './newcomer-row.ts';
+import { Project } from './project.ts';
 import {
   appRows,
   bunRow,
@@ -27,13 +27,13 @@ import {
   transportsRow,
   tsRestRow,
   typesRows,
-} from './rows.mjs';
-import { tryScript } from './script-row.mjs';
-import { Sources } from './sources.mjs';
-import { tryTracing } from './tracing-row.mjs';
-import { tryTransports } from './transports-row.mjs';
-import { tryTsRest } from './ts-rest-row.mjs';
-import { tryTypes } from './types-row.mjs';
+} from './rows.ts';
+import { tryScript } from './script-row.ts';
+import { Sources } from './sources.ts';
+import { tryTracing } from './tracing-row.ts';
+import { tryTransports } from './transports-row.ts';
+import { tryTsRest } from './ts-rest-row.ts';
+import { tryTypes } from './types-row.ts';
 
 const { values } = parseArgs({
   options: {
@@ -47,7 +47,7 @@ const { values } = parseArgs({
 
 /** @typedef {(project: Project, sources: Sources) => Promise<void>} Attempt */
 
-/** @type {(import('./rows.mjs').Row & { attempt: Attempt })[]} */
+/** @type {(import('./rows.ts').Row & { attempt: Attempt })[]} */
 const all = [
   ...scriptRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryScript(row, ...on) })),
   ...appRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryApp(row, ...on, !values.reduced) })),

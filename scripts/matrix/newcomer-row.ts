@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { addLine, inStyleOf, readPageApp } from './page-app.mjs';
-import { withRedis, withTwoNodes } from './running-app.mjs';
+import { addLine, inStyleOf, readPageApp } from './page-app.ts';
+import { withRedis, withTwoNodes } from './running-app.ts';
 
 /** The pages that a newcomer follows first. */
 const FIRST = ['README.md'];
@@ -13,9 +13,9 @@ const NEXT = ['docs/getting-started.md', 'docs/testing.md'];
  * Follows the docs in an app fresh from `nest new`. Then builds, lints and tests the app, and tries to sync the same
  * order on two nodes.
  *
- * @param {import('./rows.mjs').NewcomerRow} row
- * @param {import('./project.mjs').Project} shop
- * @param {import('./sources.mjs').Sources} sources
+ * @param {import('./rows.ts').NewcomerRow} row
+ * @param {import('./project.ts').Project} shop
+ * @param {import('./sources.ts').Sources} sources
  */
 export async function tryAsNewcomer(row, shop, sources) {
   const nest = ['--yes', `@nestjs/cli@${row.cli}`, 'new', 'shop', '--directory', '.'];
@@ -57,7 +57,7 @@ async function appOf(pages) {
   return { files, lines };
 }
 
-/** @param {import('./running-app.mjs').RunningApp[]} nodes */
+/** @param {import('./running-app.ts').RunningApp[]} nodes */
 async function syncOnBoth(nodes) {
   const responses = await Promise.all(nodes.map((node) => node.ask('orders/7/sync', 'POST')));
   const statuses = responses.map(({ status }) => status).sort((one, other) => one - other);

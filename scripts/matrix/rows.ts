@@ -1,6 +1,6 @@
 // The rows of the matrix. Versions are pinned to keep results reproducible, unless they come from the manual.
 import { IS_FULL_RUN } from '../../testkit/full-run.mjs';
-import { metricsPackages, oldestPeers, oldestTypescript } from './promised.mjs';
+import { metricsPackages, oldestPeers, oldestTypescript } from './promised.ts';
 
 /**
  * @typedef {{ name: string, what: string, reduced?: boolean }} Row `what`: the description in the results table;

@@ -1,13 +1,13 @@
-import { Child } from '../../testkit/child.mjs';
-import { freePort, startRedis } from '../../testkit/servers/index.mjs';
-import { until } from '../../testkit/until.mjs';
-import { outsideOfNpm } from './project.mjs';
+import { Child } from '../../testkit/child.ts';
+import { freePort, startRedis } from '../../testkit/servers/index.ts';
+import { until } from '../../testkit/until.ts';
+import { outsideOfNpm } from './project.ts';
 
 const endsWithinMs = 30_000;
 
 /** A running process of a project's built app. */
 export class RunningApp extends Child {
-  /** @param {import('./project.mjs').Project} project @param {string} redisUrl @param {number} port */
+  /** @param {import('./project.ts').Project} project @param {string} redisUrl @param {number} port */
   constructor({ folder }, redisUrl, port) {
     const env = { ...outsideOfNpm(), REDIS_URL: redisUrl, PORT: String(port) };
     super(process.execPath, ['dist/main.js'], { cwd: folder, env });
@@ -38,7 +38,7 @@ export class RunningApp extends Child {
 /**
  * Starts a Redis, and two nodes of the app that use it.
  *
- * @param {import('./project.mjs').Project} project
+ * @param {import('./project.ts').Project} project
  * @param {(nodes: RunningApp[], redisUrl: string) => Promise<void>} work
  */
 export async function withTwoNodes(project, work) {

@@ -1,14 +1,14 @@
 import assert from 'node:assert';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { withRedis } from './running-app.mjs';
+import { withRedis } from './running-app.ts';
 
 /**
  * Uses `nestjs-redis-lock/core`, the command line and `node:test` in a project without Nest.
  *
- * @param {import('./rows.mjs').ScriptRow} row
- * @param {import('./project.mjs').Project} project
- * @param {import('./sources.mjs').Sources} sources
+ * @param {import('./rows.ts').ScriptRow} row
+ * @param {import('./project.ts').Project} project
+ * @param {import('./sources.ts').Sources} sources
  */
 export async function tryScript(row, project, sources) {
   project.write('package.json', { name: 'script', private: true, dependencies: project.versionsOf(row.packages) });

@@ -33,7 +33,7 @@ export class Sources {
    * Adds the package to a project, as the manual says.
    *
    * @param {{ git?: boolean, pnpm?: string }} how `pnpm`: the pnpm version to use
-   * @param {import('./project.mjs').Project} project
+   * @param {import('./project.ts').Project} project
    * @throws unless the installed files match the tarball.
    */
   async install({ git, pnpm }, project) {

@@ -2,16 +2,16 @@ import assert from 'node:assert';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { root } from '../../testkit/run.mjs';
-import { withRedis } from './running-app.mjs';
+import { withRedis } from './running-app.ts';
 
-const app = join(root, 'test/nest/guest');
+const app = join(root, 'test/nest/without-locks');
 
 /**
  * Runs an app that takes no lock under OpenTelemetry and under Sentry. The module must add no span and no warning.
  *
- * @param {import('./rows.mjs').PlainRow} row
- * @param {import('./project.mjs').Project} project
- * @param {import('./sources.mjs').Sources} sources
+ * @param {import('./rows.ts').PlainRow} row
+ * @param {import('./project.ts').Project} project
+ * @param {import('./sources.ts').Sources} sources
  */
 export async function tryTracing({ packages }, project, { tarball }) {
   for (const name of await readdir(app)) {

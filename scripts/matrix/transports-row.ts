@@ -1,20 +1,20 @@
 import assert from 'node:assert';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { freePort } from '../../testkit/servers/free-port.mjs';
+import { freePort } from '../../testkit/servers/free-port.ts';
 import { root } from '../../testkit/run.mjs';
-import { withRedis } from './running-app.mjs';
+import { withRedis } from './running-app.ts';
 
 /**
  * Calls handlers that take no lock on each transport. The module must change no reply and no log line.
  *
- * @param {import('./rows.mjs').PlainRow} row
- * @param {import('./project.mjs').Project} project
- * @param {import('./sources.mjs').Sources} sources
+ * @param {import('./rows.ts').PlainRow} row
+ * @param {import('./project.ts').Project} project
+ * @param {import('./sources.ts').Sources} sources
  */
 export async function tryTransports({ packages }, project, { tarball }) {
   for (const name of ['transports.ts', 'transport-handlers.ts'])
-    project.write(name, await readFile(join(root, 'test/nest/guest', name), 'utf8'));
+    project.write(name, await readFile(join(root, 'test/nest/without-locks', name), 'utf8'));
   project.write(
     'main.mjs',
     `import { writeFileSync } from 'node:fs';

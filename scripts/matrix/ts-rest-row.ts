@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
-import { withRedis } from './running-app.mjs';
+import { withRedis } from './running-app.ts';
 
 /**
  * Checks that a lock which would end before the work of a ts-rest handler is refused.
  *
- * @param {import('./rows.mjs').PlainRow} row
- * @param {import('./project.mjs').Project} project
- * @param {import('./sources.mjs').Sources} sources
+ * @param {import('./rows.ts').PlainRow} row
+ * @param {import('./project.ts').Project} project
+ * @param {import('./sources.ts').Sources} sources
  */
 export async function tryTsRest({ packages }, project, { tarball }) {
   project.write('refusals.cjs', await readFile(new URL('ts-rest/refusals.cjs', import.meta.url), 'utf8'));

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { typesPackages } from './rows.mjs';
+import { typesPackages } from './rows.ts';
 
 /** It isn't in the consumer's file, because this repository checks that with Temporal. */
 const WITHOUT_TEMPORAL = `
@@ -10,9 +10,9 @@ export type Day = Temporal.PlainDate;
 /**
  * Type-checks code that uses the package, and the package's own types with it.
  *
- * @param {import('./rows.mjs').TypesRow} row
- * @param {import('./project.mjs').Project} project
- * @param {import('./sources.mjs').Sources} sources
+ * @param {import('./rows.ts').TypesRow} row
+ * @param {import('./project.ts').Project} project
+ * @param {import('./sources.ts').Sources} sources
  */
 export async function tryTypes({ typescript }, project, { tarball }) {
   const consumer = (await readFile(new URL('types/consumer.ts', import.meta.url), 'utf8')) + WITHOUT_TEMPORAL;

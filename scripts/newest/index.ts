@@ -2,8 +2,8 @@
 // Tests a copy of the checkout on the newest release of each package that `PEERS` matches, whatever is pinned.
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { CheckoutCopy } from '../../testkit/checkout-copy.mjs';
-import { lineOf } from '../../testkit/counts.mjs';
+import { CheckoutCopy } from '../../testkit/checkout-copy.ts';
+import { lineOf } from '../../testkit/counts.ts';
 
 const PEERS =
   /^(@nestjs(-cls)?\/.+|@opentelemetry\/.+|bullmq|cron|drizzle-orm|ioredis|nestjs-cls|typeorm(-transactional)?)$/;
@@ -22,7 +22,7 @@ const CONNECTION_SPECS = [
 ];
 const FRAMEWORK_SPECS = [
   'entry-points/bullmq-recipe',
-  'test/nest/guest',
+  'test/nest/without-locks',
   'nest/http/interceptors',
   'nest/handlers/other-interceptors',
   'nest/handlers/request-endings',

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import upng from '@pdf-lib/upng';
 import { chromium } from 'playwright-core';
 import { root } from '../../testkit/run.mjs';
-import { findChromium } from '../../testkit/servers/index.mjs';
+import { findChromium } from '../../testkit/servers/index.ts';
 
 /** Screenshots that appear in the docs are also saved here. */
 const docs = join(root, 'docs/images');
@@ -25,7 +25,7 @@ export class Camera {
     this.#folder = folder;
   }
 
-  /** @param {string} folder @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup */
+  /** @param {string} folder @param {import('../../testkit/cleanup.ts').Cleanup} cleanup */
   static async open(folder, cleanup) {
     const executablePath = findChromium();
     if (!executablePath) throw new Error('There is no Chromium here: install it, or name a browser in CHROMIUM');
@@ -35,7 +35,7 @@ export class Camera {
     return new Camera(browser, folder);
   }
 
-  /** @param {import('./pictures.mjs').Picture} picture @param {string} url */
+  /** @param {import('./pictures.ts').Picture} picture @param {string} url */
   async take({ name, view = '#/', options, before, click, chinese, inDocs }, url) {
     for (const locale of chinese ? ['en', 'zh'] : ['en']) {
       const file = locale === 'en' ? `${name}.png` : `${name}.${locale}.png`;

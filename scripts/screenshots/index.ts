@@ -3,13 +3,13 @@
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Cleanup, cleanUpOnSignals } from '../../testkit/cleanup.mjs';
-import { Progress } from '../../testkit/progress.mjs';
+import { Cleanup, cleanUpOnSignals } from '../../testkit/cleanup.ts';
+import { Progress } from '../../testkit/progress.ts';
 import { root } from '../../testkit/run.mjs';
-import { Camera } from './camera.mjs';
-import { pictures } from './pictures.mjs';
-import { openSale } from './sale.mjs';
-import { openShop } from './shop.mjs';
+import { Camera } from './camera.ts';
+import { pictures } from './pictures.ts';
+import { openSale } from './sale.ts';
+import { openShop } from './shop.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

@@ -2,7 +2,7 @@
 import { NestFactory } from '@nestjs/core';
 import { LockService, RedisLockModule } from 'nestjs-redis-lock';
 import { LockDashboardModule } from 'nestjs-redis-lock/dashboard';
-import { roles } from './roles.mjs';
+import { roles } from './roles.ts';
 
 const { REDIS_URL = '', LOCK_PREFIX = '', SHOP_ROLE = '' } = process.env;
 const shop = {

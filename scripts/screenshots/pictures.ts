@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /**
  * @typedef {object} Picture
  * @property {string} name the file name, which gets a language suffix except for English
- * @property {import('./shop.mjs').Site | 'sale'} [site]
+ * @property {import('./shop.ts').Site | 'sale'} [site]
  * @property {string} [view] the hash in the address
  * @property {import('playwright-core').BrowserContextOptions} [options]
  * @property {string} [click] the selector to click before the screenshot

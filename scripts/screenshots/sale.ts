@@ -1,14 +1,14 @@
-import { Control } from '../demo/control.mjs';
-import { newSale } from '../demo/sale.mjs';
-import { startServers } from '../demo/servers.mjs';
-import { actions } from '../demo/actions.mjs';
-import { createDatabase } from '../../testkit/sale/database.mjs';
-import { Nodes } from '../../testkit/sale/nodes.mjs';
+import { Control } from '../demo/control.ts';
+import { newSale } from '../demo/sale.ts';
+import { startServers } from '../demo/servers.ts';
+import { actions } from '../demo/actions.ts';
+import { createDatabase } from '../../testkit/sale/database.ts';
+import { Nodes } from '../../testkit/sale/nodes.ts';
 
 /**
  * Starts the flash sale as the demo does.
  *
- * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
  * @returns {Promise<string>} the URL of the sale's page
  */
 export async function openSale(cleanup) {

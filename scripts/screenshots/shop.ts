@@ -1,16 +1,16 @@
 import { fileURLToPath } from 'node:url';
-import { Child } from '../../testkit/child.mjs';
-import { startRedis } from '../../testkit/servers/index.mjs';
+import { Child } from '../../testkit/child.ts';
+import { startRedis } from '../../testkit/servers/index.ts';
 
-const node = fileURLToPath(new URL('node.mjs', import.meta.url));
-const hostName = new URL('host-name.mjs', import.meta.url).href;
+const node = fileURLToPath(new URL('node.ts', import.meta.url));
+const hostName = new URL('host-name.ts', import.meta.url).href;
 
 /** @typedef {'shop' | 'crowd' | 'quiet'} Site */
 
 /**
  * The role of each process, by site and host name. A site's first process serves its page.
  *
- * @type {Record<Site, Record<string, keyof typeof import('./roles.mjs').roles>>}
+ * @type {Record<Site, Record<string, keyof typeof import('./roles.ts').roles>>}
  */
 const SITES = {
   shop: { 'web-1': 'web', 'web-2': 'web', 'web-3': 'web', 'worker-1': 'worker', 'worker-2': 'stuck' },
@@ -21,7 +21,7 @@ const SITES = {
 /**
  * Starts a private Redis with all sites, each under a prefix of its own.
  *
- * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
  * @returns {Promise<Record<Site, string>>} the URL of each site's page
  */
 export async function openShop(cleanup) {

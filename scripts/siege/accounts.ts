@@ -1,6 +1,6 @@
 /**
- * @typedef {import('./durable-redis.mjs').Loss} Loss
- * @typedef {import('./report.mjs').Siege} Siege
+ * @typedef {import('./durable-redis.ts').Loss} Loss
+ * @typedef {import('./report.ts').Siege} Siege
  */
 
 /**
@@ -12,7 +12,7 @@
  * The final state of a voucher.
  *
  * @typedef {object} Account
- * @property {import('./sales.mjs').Sale} sale
+ * @property {import('./sales.ts').Sale} sale
  * @property {number} stock the stock left in the database
  * @property {readonly OrderRow[]} sold
  * @property {readonly OrderRow[]} refused

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Clicks, pathOf } from '../../testkit/sale/clicks.mjs';
+import { Clicks, pathOf } from '../../testkit/sale/clicks.ts';
 
 /**
  * An order that the app confirmed to a user, either on accepting it or later, on refusing another click.
@@ -44,7 +44,7 @@ export class Crowd {
 
   /**
    * @param {readonly string[]} urls of the nodes
-   * @param {import('./sales.mjs').Sales} sales
+   * @param {import('./sales.ts').Sales} sales
    * @param {() => number} random
    * @param {number} [patienceMs] how long a user waits for the response to a click
    */
@@ -87,7 +87,7 @@ export class Crowd {
   /**
    * Retries the purchase until a response is final.
    *
-   * @param {import('./sales.mjs').Sale} sale
+   * @param {import('./sales.ts').Sale} sale
    * @param {number} userId
    * @returns {Promise<string | undefined>} the order ID, if the order was queued
    */

@@ -1,7 +1,7 @@
 import { rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { startRedis } from '../../testkit/servers/index.mjs';
-import { ask } from '../../testkit/topologies/ask.mjs';
+import { startRedis } from '../../testkit/servers/index.ts';
+import { ask } from '../../testkit/topologies/ask.ts';
 
 const FOLDER = 'appendonlydir';
 const FILE = join(FOLDER, 'appendonly.aof.1.incr.aof');
@@ -30,7 +30,7 @@ export class DurableRedis {
   #reservations;
 
   /**
-   * @param {import('../../testkit/servers/redis-server.mjs').RedisServer} server
+   * @param {import('../../testkit/servers/redis-server.ts').RedisServer} server
    * @param {string} reservations the key that stores the pending reservations
    */
   constructor(server, reservations) {
@@ -38,7 +38,7 @@ export class DurableRedis {
     this.#reservations = reservations;
   }
 
-  /** @param {import('./options.mjs').Fsync} fsync @param {string} reservations see the constructor */
+  /** @param {import('./options.ts').Fsync} fsync @param {string} reservations see the constructor */
   static async start(fsync, reservations) {
     // Disable rewrites, so that there is only one append-only file to truncate.
     const args = ['--appendonly', 'yes', '--appendfsync', fsync, '--auto-aof-rewrite-percentage', '0'];

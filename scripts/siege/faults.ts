@@ -1,9 +1,9 @@
-import { Background } from './background.mjs';
+import { Background } from './background.ts';
 
 /**
- * @typedef {import('../../testkit/campaign/inject.mjs').Fault} Fault
- * @typedef {import('../../testkit/network/network.mjs').Network} Network
- * @typedef {import('./fleet.mjs').Member} Member
+ * @typedef {import('../../testkit/campaign/inject.ts').Fault} Fault
+ * @typedef {import('../../testkit/network/network.ts').Network} Network
+ * @typedef {import('./fleet.ts').Member} Member
  */
 
 const MAX_DOWN_MS = 2_000;
@@ -20,12 +20,12 @@ const REPEATED = 10;
  * Returns the siege's faults, and a function that waits until all running faults are over.
  *
  * @param {object} place
- * @param {import('./fleet.mjs').Fleet} place.fleet
- * @param {import('./durable-redis.mjs').DurableRedis} place.redis
- * @param {import('../../testkit/servers/mariadb-server.mjs').MariadbServer} place.mariadb
- * @param {import('./sale-admin.mjs').SaleAdmin} place.saleAdmin
- * @param {import('./crowd.mjs').Crowd} place.crowd
- * @param {{ fsync: import('./options.mjs').Fsync, ms: number }} options
+ * @param {import('./fleet.ts').Fleet} place.fleet
+ * @param {import('./durable-redis.ts').DurableRedis} place.redis
+ * @param {import('../../testkit/servers/mariadb-server.ts').MariadbServer} place.mariadb
+ * @param {import('./sale-admin.ts').SaleAdmin} place.saleAdmin
+ * @param {import('./crowd.ts').Crowd} place.crowd
+ * @param {{ fsync: import('./options.ts').Fsync, ms: number }} options
  * @returns {{ faults: Record<string, Fault>, passed: () => Promise<void> }}
  */
 export function faultsOf({ fleet, redis, mariadb, saleAdmin, crowd }, { fsync, ms }) {

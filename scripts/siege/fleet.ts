@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Network } from '../../testkit/network/network.mjs';
-import { startNode } from '../../testkit/sale/node.mjs';
+import { Network } from '../../testkit/network/network.ts';
+import { startNode } from '../../testkit/sale/node.ts';
 
 /** How many times to try starting a node. Startup fails while a server is down, and any platform would retry. */
 const STARTS = 5;
 
-/** @typedef {import('../../testkit/servers/server-process.mjs').ServerProcess} ServerProcess */
+/** @typedef {import('../../testkit/servers/server-process.ts').ServerProcess} ServerProcess */
 
 /**
  * A node and its own network links to the servers.
  *
- * @typedef {{ node: import('../../testkit/sale/node.mjs').SaleNode, networks: { redis: Network, mariadb: Network } }} Member
+ * @typedef {{ node: import('../../testkit/sale/node.ts').SaleNode, networks: { redis: Network, mariadb: Network } }} Member
  */
 
 /** The app's nodes. Each has its own network, so one node can be cut off from a server that the others still reach. */
@@ -27,7 +27,7 @@ export class Fleet {
    * @param {number} count
    * @param {{ redis: ServerProcess, mariadb: ServerProcess, database: { url: string } }} servers
    * @param {NodeJS.ProcessEnv} env added to this process's environment
-   * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+   * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
    */
   static async start(count, { redis, mariadb, database }, env, cleanup) {
     const starting = Array.from({ length: count }, async (_, index) => {
@@ -102,13 +102,13 @@ export class Fleet {
     await Promise.all(this.members.map(({ node }) => node.stop()));
   }
 
-  /** @param {import('../../testkit/sale/node.mjs').SaleNode} node expected to be running */
+  /** @param {import('../../testkit/sale/node.ts').SaleNode} node expected to be running */
   #see(node) {
     if (node.pid === undefined) this.crashes.push(`${node.name} has ended by itself:\n${node.output}`);
   }
 }
 
-/** @param {import('../../testkit/sale/node.mjs').SaleNode} node */
+/** @param {import('../../testkit/sale/node.ts').SaleNode} node */
 async function startAgain(node) {
   for (let attempt = 1; ; attempt++) {
     try {

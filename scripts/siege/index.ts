@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 // Runs a flash sale on four nodes while nodes, servers and networks fail. A seed picks the faults. See
 // docs/how-it-is-tested.md.
-import { runCommand } from '../../testkit/campaign/command.mjs';
-import { readOptions, USAGE } from './options.mjs';
-import { figuresOf } from './report.mjs';
-import { run } from './run.mjs';
+import { runCommand } from '../../testkit/campaign/command.ts';
+import { readOptions, USAGE } from './options.ts';
+import { figuresOf } from './report.ts';
+import { run } from './run.ts';
 
 await runCommand({
   name: 'siege',

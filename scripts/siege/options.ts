@@ -1,4 +1,4 @@
-import { oneOf, readCampaign, UsageError } from '../../testkit/campaign/options.mjs';
+import { oneOf, readCampaign, UsageError } from '../../testkit/campaign/options.ts';
 
 /** How often Redis writes to the disk: after each command, or once a second. */
 const FSYNCS = /** @type {const} */ (['always', 'everysec']);

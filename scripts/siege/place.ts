@@ -1,8 +1,8 @@
-import { createDatabase } from '../../testkit/sale/database.mjs';
-import { startMariadb } from '../../testkit/servers/index.mjs';
-import { SaleAdmin } from './sale-admin.mjs';
-import { DurableRedis } from './durable-redis.mjs';
-import { Fleet } from './fleet.mjs';
+import { createDatabase } from '../../testkit/sale/database.ts';
+import { startMariadb } from '../../testkit/servers/index.ts';
+import { SaleAdmin } from './sale-admin.ts';
+import { DurableRedis } from './durable-redis.ts';
+import { Fleet } from './fleet.ts';
 
 const NAME = 'siege';
 
@@ -14,9 +14,9 @@ const MARIADB = { durable: true, args: ['--loose-idle-write-transaction-timeout=
 /**
  * Starts all that a sale needs.
  *
- * @param {Pick<ReturnType<typeof import('./options.mjs').readOptions>, 'fsync' | 'break' | 'restarts'>} options
+ * @param {Pick<ReturnType<typeof import('./options.ts').readOptions>, 'fsync' | 'break' | 'restarts'>} options
  * @param {number} nodes
- * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+ * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
  */
 export async function buildPlace({ fsync, break: part, restarts }, nodes, cleanup) {
   const redis = await DurableRedis.start(fsync, `${NAME}:{sale}:reserved`);
@@ -27,7 +27,7 @@ export async function buildPlace({ fsync, break: part, restarts }, nodes, cleanu
   const database = await createDatabase(mariadb.url, NAME, cleanup);
   const patches = [
     ...(part && part !== 'index' ? [`broken/${part}.mjs`] : []),
-    ...(restarts ? ['strict-jobs.mjs'] : []),
+    ...(restarts ? ['strict-jobs.ts'] : []),
   ];
   const imports = patches.map((patch) => `--import ${new URL(patch, import.meta.url).href}`);
   const env = { REDIS_PREFIX: NAME, NODE_OPTIONS: imports.join(' ') };

@@ -8,11 +8,11 @@ const QUIET_MS = 2_000;
  * expire, and may never happen.
  *
  * @param {object} where
- * @param {readonly import('../../testkit/sale/node.mjs').SaleNode[]} where.nodes
- * @param {readonly import('./sales.mjs').Sale[]} where.sales
- * @param {import('./sale-admin.mjs').SaleAdmin} where.saleAdmin
+ * @param {readonly import('../../testkit/sale/node.ts').SaleNode[]} where.nodes
+ * @param {readonly import('./sales.ts').Sale[]} where.sales
+ * @param {import('./sale-admin.ts').SaleAdmin} where.saleAdmin
  * @param {number} withinMs
- * @returns {Promise<Pick<import('./report.mjs').Siege, 'unfinished' | 'gates'>>} the pending work and each gate's stock
+ * @returns {Promise<Pick<import('./report.ts').Siege, 'unfinished' | 'gates'>>} the pending work and each gate's stock
  */
 export async function untilQuiet({ nodes, sales, saleAdmin }, withinMs) {
   const deadline = performance.now() + withinMs;

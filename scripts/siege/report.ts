@@ -1,4 +1,4 @@
-import { faultsInjected, zero } from '../../testkit/campaign/figures.mjs';
+import { faultsInjected, zero } from '../../testkit/campaign/figures.ts';
 import {
   accountsOf,
   brokenPromises,
@@ -8,26 +8,26 @@ import {
   notAddingUp,
   oversold,
   wrongNews,
-} from './accounts.mjs';
+} from './accounts.ts';
 
-/** @typedef {import('../../testkit/campaign/figures.mjs').Figure} Figure */
+/** @typedef {import('../../testkit/campaign/figures.ts').Figure} Figure */
 
 /**
  * The results of a siege.
  *
  * @typedef {object} Siege
  * @property {number} began from `performance.now()`
- * @property {readonly import('./sales.mjs').Sale[]} sales
- * @property {readonly import('./crowd.mjs').Promised[]} promises
- * @property {readonly import('./crowd.mjs').Told[]} told
+ * @property {readonly import('./sales.ts').Sale[]} sales
+ * @property {readonly import('./crowd.ts').Promised[]} promises
+ * @property {readonly import('./crowd.ts').Told[]} told
  * @property {readonly string[]} surprises responses with an unexpected status code
  * @property {readonly string[]} serverErrors every 5xx, with its body
- * @property {import('./rolling.mjs').Rollout} [rollout] if rolling restarts were the only faults
+ * @property {import('./rolling.ts').Rollout} [rollout] if rolling restarts were the only faults
  * @property {readonly { id: number, stock: number }[]} vouchers
- * @property {readonly import('./accounts.mjs').OrderRow[]} orders
+ * @property {readonly import('./accounts.ts').OrderRow[]} orders
  * @property {ReadonlyMap<number, number | undefined>} gates the stock left at each voucher's gate, or undefined if the
  *   gate is closed
- * @property {readonly import('./durable-redis.mjs').Loss[]} losses
+ * @property {readonly import('./durable-redis.ts').Loss[]} losses
  * @property {readonly string[]} unfinished reservations and jobs
  * @property {readonly string[]} locks
  * @property {readonly string[]} crashes nodes that exited unexpectedly
@@ -54,7 +54,7 @@ export function leastOrders(ms) {
   return Math.min(300, Math.floor(ms / 100));
 }
 
-/** @param {readonly import('./crowd.mjs').Promised[]} promises */
+/** @param {readonly import('./crowd.ts').Promised[]} promises */
 export function acceptedOf(promises) {
   return new Set(promises.flatMap(({ orderId, route }) => (route === 'queued' ? [orderId] : []))).size;
 }
@@ -63,7 +63,7 @@ export function acceptedOf(promises) {
 const TURNED_AWAY = /^503 .*"message":"(Service Unavailable|The sale is not open, please try again)"/;
 
 /**
- * @param {import('./rolling.mjs').Rollout} rollout
+ * @param {import('./rolling.ts').Rollout} rollout
  * @param {readonly string[]} serverErrors
  * @returns {Figure[]}
  */

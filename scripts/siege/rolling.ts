@@ -1,5 +1,5 @@
 import { QueueEvents } from 'bullmq';
-import { moduleOfApp } from './broken/app.mjs';
+import { moduleOfApp } from './broken/app.ts';
 
 /** A shutdown that takes longer than this counts as hung, even on a slow machine. In ms. */
 const GRACE_MS = 60_000;
@@ -17,10 +17,10 @@ const GRACE_MS = 60_000;
  * Restarts the nodes in turn with SIGTERM, as a deployment does. There are no other faults, so no job or request should
  * fail.
  *
- * @param {import('./place.mjs').Place} place
+ * @param {import('./place.ts').Place} place
  * @param {number} restarts
- * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
- * @returns {Promise<ReturnType<typeof import('./faults.mjs').faultsOf> & { rollout: Rollout }>} `rollout` fills as the
+ * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
+ * @returns {Promise<ReturnType<typeof import('./faults.ts').faultsOf> & { rollout: Rollout }>} `rollout` fills as the
  *   siege runs
  */
 export async function rollingRestarts(place, restarts, cleanup) {
@@ -30,7 +30,7 @@ export async function rollingRestarts(place, restarts, cleanup) {
   const forcedExits = [];
   let turn = 0;
   const restartNext = async () => {
-    const member = /** @type {import('./fleet.mjs').Member} */ (fleet.members[turn++ % fleet.members.length]);
+    const member = /** @type {import('./fleet.ts').Member} */ (fleet.members[turn++ % fleet.members.length]);
     const ending = await fleet.replace(member, GRACE_MS);
     // Nest raises the signal again once all its hooks have run.
     if (ending !== 'SIGTERM') forcedExits.push(`${member.node.name} ended with ${ending}`);
@@ -45,8 +45,8 @@ export async function rollingRestarts(place, restarts, cleanup) {
 /**
  * Collects the jobs that fail or that their worker abandons. A refused order doesn't count as a failure.
  *
- * @param {import('./place.mjs').Place} place
- * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+ * @param {import('./place.ts').Place} place
+ * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
  * @returns {Promise<string[]>}
  */
 async function watchJobs({ redis, queuePrefix }, cleanup) {

@@ -1,13 +1,13 @@
-import { inject } from '../../testkit/campaign/inject.mjs';
-import { randomOf } from '../../testkit/campaign/plan.mjs';
-import { until } from '../../testkit/until.mjs';
-import { Crowd } from './crowd.mjs';
-import { faultsOf } from './faults.mjs';
-import { buildPlace } from './place.mjs';
-import { untilQuiet } from './quiet.mjs';
-import { acceptedOf, leastFaults, leastOrders } from './report.mjs';
-import { rollingRestarts } from './rolling.mjs';
-import { Sales } from './sales.mjs';
+import { inject } from '../../testkit/campaign/inject.ts';
+import { randomOf } from '../../testkit/campaign/plan.ts';
+import { until } from '../../testkit/until.ts';
+import { Crowd } from './crowd.ts';
+import { faultsOf } from './faults.ts';
+import { buildPlace } from './place.ts';
+import { untilQuiet } from './quiet.ts';
+import { acceptedOf, leastFaults, leastOrders } from './report.ts';
+import { rollingRestarts } from './rolling.ts';
+import { Sales } from './sales.ts';
 
 const NODES = 4;
 
@@ -29,15 +29,15 @@ const SETTLES_WITHIN_MS = 90_000;
 /**
  * Sells vouchers while injecting faults into everything the sale depends on, then collects the final state.
  *
- * @param {Pick<ReturnType<typeof import('./options.mjs').readOptions>, 'ms' | 'seed' | 'fsync' | 'break' | 'restarts'>} options
- * @param {import('../../testkit/cleanup.mjs').Cleanup} cleanup
+ * @param {Pick<ReturnType<typeof import('./options.ts').readOptions>, 'ms' | 'seed' | 'fsync' | 'break' | 'restarts'>} options
+ * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
  * @param {object} [more]
  * @param {(line: string) => void} [more.said]
  * @param {number} [more.nodes]
  * @param {readonly string[]} [more.only] injects only these kinds of fault
  * @param {number} [more.settlesWithinMs]
  * @param {boolean} [more.mixed] whether some users take the locked route
- * @returns {Promise<import('./report.mjs').Siege>}
+ * @returns {Promise<import('./report.ts').Siege>}
  */
 export async function run(
   options,
@@ -92,7 +92,7 @@ export async function run(
 /**
  * Puts a voucher on sale, retrying until the database is up.
  *
- * @param {import('../../testkit/sale/database.mjs').Database} database
+ * @param {import('../../testkit/sale/database.ts').Database} database
  * @param {number} stock
  */
 async function newVoucher(database, stock) {

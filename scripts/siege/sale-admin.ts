@@ -1,7 +1,7 @@
 import { Queue } from 'bullmq';
 import { Redis } from 'ioredis';
 
-/** @typedef {import('./crowd.mjs').Promised} Promised */
+/** @typedef {import('./crowd.ts').Promised} Promised */
 
 /** The library's default lease. No lock in the app has a longer one. */
 const LONGEST_LEASE_MS = 30_000;

@@ -1,5 +1,5 @@
 // Loaded before the app during rolling restarts, so that no retry or delay hides a job that a shutdown interrupted.
-import { moduleOfApp } from './broken/app.mjs';
+import { moduleOfApp } from './broken/app.ts';
 
 const { defaultJobOptions, TRY_LATER } = await moduleOfApp('queued/orders.queue.js');
 defaultJobOptions.attempts = 1;

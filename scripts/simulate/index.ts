@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 // Runs real clients against simulated servers. A seed determines timing, randomness and the network. See
 // docs/how-it-is-tested.md.
-import { runCommand } from '../../testkit/campaign/command.mjs';
-import { readOptions, USAGE } from './options.mjs';
-import { run } from './run.mjs';
+import { runCommand } from '../../testkit/campaign/command.ts';
+import { readOptions, USAGE } from './options.ts';
+import { run } from './run.ts';
 
 // Nobody reads the stacks of the many errors that callers get.
 Error.stackTraceLimit = 0;

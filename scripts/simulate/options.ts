@@ -1,5 +1,5 @@
-import { oneOf, readCampaign, UsageError } from '../../testkit/campaign/options.mjs';
-import { TOPOLOGIES } from './plan.mjs';
+import { oneOf, readCampaign, UsageError } from '../../testkit/campaign/options.ts';
+import { TOPOLOGIES } from '../../testkit/simulation/plan.ts';
 
 export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [--minutes 1] [--seeds 1000] [--seed 1234] [--calls usual|mixed] [--ticks 100000] [--plan '{…}'] [--rule '^overlap'] [--json]
   --seed     the first seed; the others follow it

@@ -1,14 +1,14 @@
-import { zero } from '../../testkit/campaign/figures.mjs';
-import { usualPlanOf } from './aimed/plan.mjs';
-import { loadLibrary } from './library.mjs';
-import { mixedPlanOf } from './mixed/plan.mjs';
-import { play } from './play.mjs';
-import { shrink } from './shrink.mjs';
-import { redlockTaskPlanOf, taskPlanOf } from './tasks/plan.mjs';
+import { zero } from '../../testkit/campaign/figures.ts';
+import { usualPlanOf } from '../../testkit/simulation/aimed/plan.ts';
+import { loadLibrary } from '../../testkit/simulation/library.ts';
+import { mixedPlanOf } from '../../testkit/simulation/mixed/plan.ts';
+import { play } from '../../testkit/simulation/play.ts';
+import { shrink } from '../../testkit/simulation/shrink.ts';
+import { redlockTaskPlanOf, taskPlanOf } from '../../testkit/simulation/tasks/plan.ts';
 
 /**
- * @typedef {import('./library.mjs').Library} Library
- * @typedef {import('./plan.mjs').Plan} Plan
+ * @typedef {import('../../testkit/simulation/library.ts').Library} Library
+ * @typedef {import('../../testkit/simulation/plan.ts').Plan} Plan
  */
 
 /** The interval between progress reports, in ms. */
@@ -25,7 +25,7 @@ const LINES = 150;
  * @property {number} [seeds] the maximum number of seeds
  * @property {number} [ticks] how many ticks of a scheduled task to play; replaces the callers and the time limit
  * @property {'usual' | 'mixed'} [calls]
- * @property {import('./plan.mjs').Topology} [topology]
+ * @property {import('../../testkit/simulation/plan.ts').Topology} [topology]
  * @property {Plan} [plan] played with each seed, instead of that seed's own plan
  * @property {string} [rule] a regular expression; violations that don't match it are passed over
  * @property {(line: string) => void} said
@@ -76,9 +76,9 @@ async function search({ library, seed, ms, seeds = Infinity, ticks, calls, topol
 /**
  * Runs the simulation, and explains any violation that it finds.
  *
- * @param {ReturnType<typeof import('./options.mjs').readOptions>} options
+ * @param {ReturnType<typeof import('./options.ts').readOptions>} options
  * @param {(line: string) => void} said
- * @returns {Promise<import('../../testkit/campaign/figures.mjs').Figure[]>}
+ * @returns {Promise<import('../../testkit/campaign/figures.ts').Figure[]>}
  */
 export async function run({ plan, library: folder, json, ...options }, said) {
   const library = await loadLibrary(folder);

@@ -7,9 +7,9 @@ import { writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { buildArgv, runCLI } from 'jest';
 import { root } from '../../testkit/run.mjs';
-import { switchIoredis } from '../../testkit/switch-ioredis.mjs';
-import { IRRELEVANT_SPECS, LONG_SPECS, OMITTED_SPECS } from './long-specs.mjs';
-import { slowestOf, summaryOf } from './summary.mjs';
+import { switchIoredis } from '../../testkit/switch-ioredis.ts';
+import { IRRELEVANT_SPECS, LONG_SPECS, OMITTED_SPECS } from './long-specs.ts';
+import { slowestOf, summaryOf } from './summary.ts';
 
 await switchIoredis();
 
@@ -20,7 +20,7 @@ const args = given.filter((arg) => !OWN.test(arg) && arg !== '--long' && arg !==
 
 process.env.NODE_ENV ??= 'test';
 // A full run shows a progress bar. With arguments, Jest's default reporter lists each spec.
-if (args.length === 0) args.push(`--reporters=${fileURLToPath(new URL('progress-reporter.mjs', import.meta.url))}`);
+if (args.length === 0) args.push(`--reporters=${fileURLToPath(new URL('progress-reporter.ts', import.meta.url))}`);
 if (own.phase) args.push(`--selectProjects=${own.phase}`);
 const argv = await buildArgv(args);
 if (argv._.length === 0 && !argv.testPathPatterns && !argv.testNamePattern) {

@@ -1,5 +1,5 @@
 import { relative } from 'node:path';
-import { lineOf } from '../../testkit/counts.mjs';
+import { lineOf } from '../../testkit/counts.ts';
 import { root } from '../../testkit/run.mjs';
 
 /**

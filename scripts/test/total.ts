@@ -1,6 +1,6 @@
-// Sums the counts of several commands and prints one line: node scripts/test/total.mjs <exit code> <file …>
+// Sums the counts of several commands and prints one line: node scripts/test/total.ts <exit code> <file …>
 import { existsSync, readFileSync } from 'node:fs';
-import { lineOf } from '../../testkit/counts.mjs';
+import { lineOf } from '../../testkit/counts.ts';
 
 const [status, ...files] = process.argv.slice(2);
 const total = { passed: 0, failed: 0, skipped: 0 };

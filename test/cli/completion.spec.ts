@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from '@jest/globals';
 import { createProgram } from '../../libs/redis-lock/src/cli/program.js';
-import { describeIf } from '../support/redis.js';
+import { describeIf } from '../support/servers/redis.js';
 import { cli } from './support/cli.js';
 
 const has = (shell: string): boolean => spawnSync(shell, ['--version']).status === 0;

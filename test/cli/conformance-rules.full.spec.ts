@@ -5,7 +5,7 @@ import { FEATURES } from '../../libs/redis-lock/src/cli/conformance/features/ind
 import { readProtocol } from '../../libs/redis-lock/src/cli/conformance/published-scripts.js';
 import { Server } from '../../libs/redis-lock/src/cli/doctor/server.js';
 import { slotOf } from '../../libs/redis-lock/src/store/redis/cluster/hash-slots.js';
-import { describeWithRedis, redisOptions, uniquePrefix } from '../support/redis.js';
+import { describeWithRedis, redisOptions, uniquePrefix } from '../support/servers/redis.js';
 import { FAULTS, onBrokenServer } from './support/faults.js';
 
 describeWithRedis('Each rule of the protocol', () => {

@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
 import type { FeatureResult } from '../../libs/redis-lock/src/cli/conformance/check-feature.js';
 import { FEATURES } from '../../libs/redis-lock/src/cli/conformance/features/index.js';
-import { findValkeyServer, startRedis, type RedisServer } from '../../testkit/servers/index.mjs';
-import { startCluster } from '../../testkit/topologies/index.mjs';
-import { documentedPermissions, makeUser } from '../support/acl.js';
-import { ClientFixture } from '../support/client-fixture.js';
-import { publishedScripts } from '../support/published-scripts.js';
-import { describeWithRedisServer, describeWithValkey, newRedis } from '../support/redis.js';
+import { findValkeyServer, startRedis, type RedisServer } from '../../testkit/servers/index.ts';
+import { startCluster } from '../../testkit/topologies/index.ts';
+import { documentedPermissions, makeUser } from '../support/servers/acl.js';
+import { ClientFixture } from '../support/fixtures/client-fixture.js';
+import { publishedScripts } from '../support/inspecting/published-scripts.js';
+import { describeWithRedisServer, describeWithValkey, newRedis } from '../support/servers/redis.js';
 import { cli, cliJson } from './support/cli.js';
 
 interface Report {

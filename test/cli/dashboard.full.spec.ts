@@ -5,8 +5,8 @@ import { expect, test } from '@jest/globals';
 import { describeWithBrowser } from '../dashboard/support/browser.js';
 import { openLocks, textOf } from '../dashboard/support/locks-page.js';
 import { PageStream } from '../dashboard/support/page-stream.js';
-import { LockFixture } from '../support/lock-fixture.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
 import { cli } from './support/cli.js';
 import { RunningProgram } from './support/running-program.js';
 

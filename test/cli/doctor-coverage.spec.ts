@@ -6,8 +6,8 @@ import {
   tryShareScripts,
   type TryScript,
 } from '../../libs/redis-lock/src/cli/doctor/probes/script-trials.js';
-import { documentedPermissions } from '../support/acl.js';
-import { digestsIn } from '../support/scripts.js';
+import { documentedPermissions } from '../support/servers/acl.js';
+import { digestsIn } from '../support/inspecting/scripts.js';
 
 test('The doctor tries every script of the library', async () => {
   const tried = new Map<string, readonly unknown[]>();

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { ClientFixture } from '../support/client-fixture.js';
-import { describeWithRedisServer, newRedis } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { ClientFixture } from '../support/fixtures/client-fixture.js';
+import { describeWithRedisServer, newRedis } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { cli, runDoctor, withoutLatencyWarnings } from './support/cli.js';
 
 const PERSISTENT = ['--appendonly', 'yes'];

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { Network } from '../../testkit/network/network.mjs';
-import { findFaketime, startRedis, type RedisServer } from '../../testkit/servers/index.mjs';
-import { REDIS_6_0, Service } from '../../testkit/network/service-profiles.mjs';
-import { documentedPermissions, makeUser } from '../support/acl.js';
-import { ClientFixture } from '../support/client-fixture.js';
-import { describeWithFaketime, describeWithRedisServer, newRedis } from '../support/redis.js';
+import { Network } from '../../testkit/network/network.ts';
+import { findFaketime, startRedis, type RedisServer } from '../../testkit/servers/index.ts';
+import { REDIS_6_0, Service } from '../../testkit/network/service-profiles.ts';
+import { documentedPermissions, makeUser } from '../support/servers/acl.js';
+import { ClientFixture } from '../support/fixtures/client-fixture.js';
+import { describeWithFaketime, describeWithRedisServer, newRedis } from '../support/servers/redis.js';
 import { cli, runDoctor, withoutLatencyWarnings } from './support/cli.js';
 
 const PERSISTENT = ['--appendonly', 'yes'];

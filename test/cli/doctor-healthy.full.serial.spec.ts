@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from '@jest/globals';
-import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.mjs';
-import { describeWithRedisServer } from '../support/redis.js';
+import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.ts';
+import { describeWithRedisServer } from '../support/servers/redis.js';
 import { runDoctor } from './support/cli.js';
 
 const addresses = (servers: readonly { port: number }[]): string =>

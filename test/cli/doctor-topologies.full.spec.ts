@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { ask } from '../../testkit/topologies/ask.mjs';
-import { startCluster, startSentinelGroup } from '../../testkit/topologies/index.mjs';
-import { ClientFixture } from '../support/client-fixture.js';
-import { describeWithRedisServer } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { ask } from '../../testkit/topologies/ask.ts';
+import { startCluster, startSentinelGroup } from '../../testkit/topologies/index.ts';
+import { ClientFixture } from '../support/fixtures/client-fixture.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { cli, runDoctor, withoutLatencyWarnings } from './support/cli.js';
 
 const ALWAYS = ['--appendonly', 'yes', '--appendfsync', 'always'];

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { LockFixture } from '../support/lock-fixture.js';
-import { waitFor } from '../support/wait-for.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { describeWithTerminal, Terminal } from './support/terminal.js';
 
 const SHOW_CURSOR = '\x1b[?25h\x1b[?1049l';

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
-import { freePort } from '../../testkit/servers/index.mjs';
-import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.mjs';
-import { makeUser } from '../support/acl.js';
-import { ClientFixture } from '../support/client-fixture.js';
-import { describeWithRedisServer, LONG_COMMAND_TIMEOUT, newRedis } from '../support/redis.js';
+import { freePort } from '../../testkit/servers/index.ts';
+import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.ts';
+import { makeUser } from '../support/servers/acl.js';
+import { ClientFixture } from '../support/fixtures/client-fixture.js';
+import { describeWithRedisServer, LONG_COMMAND_TIMEOUT, newRedis } from '../support/servers/redis.js';
 import { Certificate, describeWithTls } from '../store/redis/topologies/certificate.js';
 import { cli, cliJson } from './support/cli.js';
 

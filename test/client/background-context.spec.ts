@@ -3,11 +3,11 @@ import { CronJob } from 'cron';
 import { Redis } from 'ioredis';
 import { currentTask, type LockClient } from 'nestjs-redis-lock/core';
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { connected } from '../support/connected.js';
-import { dailyTask } from '../support/daily-task.js';
-import { LockFixture } from '../support/lock-fixture.js';
-import { describeWithRedis, testWithRedisServer } from '../support/redis.js';
-import { deferred, waitFor } from '../support/wait-for.js';
+import { connected } from '../support/time/connected.js';
+import { dailyTask } from '../support/workloads/daily-task.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { describeWithRedis, testWithRedisServer } from '../support/servers/redis.js';
+import { deferred, waitFor } from '../support/time/wait-for.js';
 
 /** The application's own context, like a tracer's or a tenant's. */
 const request = new AsyncLocalStorage<string>();

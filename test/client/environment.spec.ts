@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { createLockClient, type RedisLockModuleConfig } from 'nestjs-redis-lock';
-import { thrownBy } from '../support/outcomes.js';
-import { LockFixture } from '../support/lock-fixture.js';
-import { describeWithRedis, testWithRedisServer } from '../support/redis.js';
+import { thrownBy } from '../support/assertions/outcomes.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { describeWithRedis, testWithRedisServer } from '../support/servers/redis.js';
 
 describeWithRedis('Options that are strings from the environment', () => {
   const fixture = LockFixture.use();

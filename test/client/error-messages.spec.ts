@@ -14,11 +14,11 @@ import {
   type LockClient,
 } from 'nestjs-redis-lock';
 import { attachLocks } from 'nestjs-redis-lock/testing';
-import { freePort } from '../../testkit/servers/free-port.mjs';
-import { LockFixture } from '../support/lock-fixture.js';
-import { LOGGERS } from '../support/loggers.js';
-import { rejection, thrownBy } from '../support/outcomes.js';
-import { describeWithRedis } from '../support/redis.js';
+import { freePort } from '../../testkit/servers/free-port.ts';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { LOGGERS } from '../support/doubles/loggers.js';
+import { rejection, thrownBy } from '../support/assertions/outcomes.js';
+import { describeWithRedis } from '../support/servers/redis.js';
 
 const SECRET = 'ann@example.com';
 const KEY = `account:${SECRET}`;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { rejection } from '../support/outcomes.js';
-import { RecordedTelemetry } from '../support/recorded-telemetry.js';
+import { rejection } from '../support/assertions/outcomes.js';
+import { RecordedTelemetry } from '../support/doubles/recorded-telemetry.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
 
 describe("The template of a plain key has none of the key's values", () => {

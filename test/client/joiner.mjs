@@ -1,7 +1,7 @@
 // A process that joins the lock whose text comes in as a line, and leaves it with the next line. It reports each step.
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
-import { say } from '../support/say.mjs';
+import { say } from '../support/processes/say.mjs';
 
 const { url, prefix, ttl = '30s' } = JSON.parse(process.argv[2] ?? '{}');
 

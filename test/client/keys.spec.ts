@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { LockArgumentError, lockKey, type LockKey } from 'nestjs-redis-lock/core';
-import { connected } from '../support/connected.js';
-import { rejection } from '../support/outcomes.js';
-import { describeWithRedis, testWithRedisServer } from '../support/redis.js';
-import { LockFixture } from '../support/lock-fixture.js';
+import { connected } from '../support/time/connected.js';
+import { rejection } from '../support/assertions/outcomes.js';
+import { describeWithRedis, testWithRedisServer } from '../support/servers/redis.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
 
 /** All different; each pair that looks alike is a pair of two locks. */
 // prettier-ignore

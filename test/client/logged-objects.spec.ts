@@ -4,8 +4,8 @@ import { currentLock, lockKey } from 'nestjs-redis-lock/core';
 import { Leadership } from '../../libs/redis-lock/src/client/election/leadership.js';
 import { asyncContext } from '../../libs/redis-lock/src/shared/async-context.js';
 import { runInTransaction } from '../../libs/redis-lock/src/transactions/holding/context.js';
-import { MemoryFixture } from '../support/memory-fixture.js';
-import { keptBy } from '../support/redis-fixture.js';
+import { MemoryFixture } from '../support/fixtures/memory-fixture.js';
+import { keptBy } from '../support/fixtures/redis-fixture.js';
 
 const fixture = MemoryFixture.use();
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { LockBusyError, type LockClient, type LockOptions } from 'nestjs-redis-lock/core';
-import { connected } from '../support/connected.js';
+import { connected } from '../support/time/connected.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
 
 const ROUNDS = 40;

@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { createLockClient, LockArgumentError, type LockClient, type LockOptions } from 'nestjs-redis-lock/core';
-import { expectBetween, certain } from '../support/bounds.js';
-import { connected } from '../support/connected.js';
-import { rejection } from '../support/outcomes.js';
+import { expectBetween, certain } from '../support/assertions/bounds.js';
+import { connected } from '../support/time/connected.js';
+import { rejection } from '../support/assertions/outcomes.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
-import { withDetails } from '../support/with-details.js';
+import { withDetails } from '../support/assertions/with-details.js';
 
 /** The value of the literal 1.5e400. */
 const tooLarge = Infinity;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { fencedSet } from 'nestjs-redis-lock';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { describeWithRedis } from '../support/redis.js';
+import { describeWithRedis } from '../support/servers/redis.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
 
 describeWithRedis('Results, fences and fenced values', () => {

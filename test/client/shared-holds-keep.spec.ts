@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { createLockClient, MemoryLockStore, type LockClient, type LockHandle } from 'nestjs-redis-lock/core';
 import type { LockStore } from 'nestjs-redis-lock/store';
-import { LockFixture } from '../support/lock-fixture.js';
-import { describeWithRedis } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { describeWithRedis } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { coreOf } from '../../libs/redis-lock/src/client/core-of.js';
 
 const KEEP = { keep: '1m' } as const;

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { expect, test } from '@jest/globals';
 import type { CanActivate } from '@nestjs/common';
 import { NestFixture, PLATFORMS } from '../nest/support/nest-fixture.js';
-import { describeWithRedis } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { describeWithRedis } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { dashboard } from './support/dashboard-app.js';
 import { PageStream } from './support/page-stream.js';
 

@@ -10,9 +10,9 @@ import {
 import type { Request, Response } from 'express';
 import type { Locator, Page } from 'playwright-core';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { timed } from '../support/outcomes.js';
-import { describeWithRedis } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { timed } from '../support/assertions/outcomes.js';
+import { describeWithRedis } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, rowOf, textOf, untilLive } from './support/locks-page.js';

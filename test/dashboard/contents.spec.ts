@@ -4,9 +4,9 @@ import { hostname } from 'node:os';
 import { VERSION } from '../../libs/redis-lock/src/dashboard/page-files.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import type { TestServer } from '../nest/support/test-server.js';
-import { rejection } from '../support/outcomes.js';
-import { describeWithRedis } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { rejection } from '../support/assertions/outcomes.js';
+import { describeWithRedis } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { dashboard } from './support/dashboard-app.js';
 import { PageStream } from './support/page-stream.js';
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { LockDashboardModule } from 'nestjs-redis-lock/dashboard';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { thrownBy } from '../support/outcomes.js';
-import { describeWithRedis } from '../support/redis.js';
+import { thrownBy } from '../support/assertions/outcomes.js';
+import { describeWithRedis } from '../support/servers/redis.js';
 import { AdminGuard } from './support/dashboard-app.js';
 
 describe('LockDashboardModule', () => {

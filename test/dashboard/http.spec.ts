@@ -9,9 +9,9 @@ import { Test } from '@nestjs/testing';
 import { RedisLockModule } from 'nestjs-redis-lock';
 import { NestFixture, PLATFORMS, type ServerSetup } from '../nest/support/nest-fixture.js';
 import type { TestResponse, TestServer } from '../nest/support/test-server.js';
-import { rejection } from '../support/outcomes.js';
-import { describeWithRedis } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { rejection } from '../support/assertions/outcomes.js';
+import { describeWithRedis } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { ADMIN, AdminGuard, dashboard } from './support/dashboard-app.js';
 import { PageStream } from './support/page-stream.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { describeWithRedis, describeWithRedisServer, newRedis } from '../support/redis.js';
+import { describeWithRedis, describeWithRedisServer, newRedis } from '../support/servers/redis.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, rowOf, textOf, untilCount } from './support/locks-page.js';

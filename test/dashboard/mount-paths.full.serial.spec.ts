@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { VersioningType, type INestApplication } from '@nestjs/common';
 import { NestFixture, PLATFORMS } from '../nest/support/nest-fixture.js';
-import { describeWithRedis } from '../support/redis.js';
+import { describeWithRedis } from '../support/servers/redis.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, textOf } from './support/locks-page.js';

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { Page } from 'playwright-core';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { describeWithRedis } from '../support/redis.js';
+import { describeWithRedis } from '../support/servers/redis.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, textOf, untilLive } from './support/locks-page.js';

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { dailyTask } from '../support/daily-task.js';
-import { rejection } from '../support/outcomes.js';
-import { describeWithRedis } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { dailyTask } from '../support/workloads/daily-task.js';
+import { rejection } from '../support/assertions/outcomes.js';
+import { describeWithRedis } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, rowOf, textOf, untilCount } from './support/locks-page.js';

@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
-import { freePort } from '../../testkit/servers/index.mjs';
-import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.mjs';
+import { freePort } from '../../testkit/servers/index.ts';
+import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.ts';
 import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { Certificate, describeWithTls } from '../store/redis/topologies/certificate.js';
-import { documentedPermissions, makeUser, refusals } from '../support/acl.js';
-import { describeWithRedisServer } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { documentedPermissions, makeUser, refusals } from '../support/servers/acl.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { dashboard } from './support/dashboard-app.js';
 import { PageStream } from './support/page-stream.js';
 

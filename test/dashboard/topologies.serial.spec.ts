@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
-import { startCluster, startSentinelGroup } from '../../testkit/topologies/index.mjs';
+import { startCluster, startSentinelGroup } from '../../testkit/topologies/index.ts';
 import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { dailyTask } from '../support/daily-task.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { dailyTask } from '../support/workloads/daily-task.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { openLocks, rowOf, textOf } from './support/locks-page.js';

@@ -6,11 +6,11 @@ import type { TaskRecord } from '../../libs/redis-lock/src/client/tasks/data/tas
 import { Schedule } from '../../libs/redis-lock/src/client/tasks/data/schedule.js';
 import type { Figures, Frame } from '../../libs/redis-lock/src/dashboard/frames.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { documentedPermissions, makeUser } from '../support/acl.js';
-import { dailyTask } from '../support/daily-task.js';
-import { rejection } from '../support/outcomes.js';
-import { describeWithRedis, describeWithRedisServer } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { documentedPermissions, makeUser } from '../support/servers/acl.js';
+import { dailyTask } from '../support/workloads/daily-task.js';
+import { rejection } from '../support/assertions/outcomes.js';
+import { describeWithRedis, describeWithRedisServer } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, rowOf, textOf, untilCount } from './support/locks-page.js';

@@ -1,9 +1,9 @@
 import { expect, it } from '@jest/globals';
-import { startRedis } from '../../testkit/servers/index.mjs';
+import { startRedis } from '../../testkit/servers/index.ts';
 import { codeBlocks, type CodeBlock } from './markdown.js';
 import { originals, readPage } from './pages.js';
 import { runBlocks } from './run.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
 
 const failing = 'test/docs/failing.md';
 

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
-import { freePort, startRedis } from '../../testkit/servers/index.mjs';
-import { addLine, readPageApp } from '../../scripts/matrix/page-app.mjs';
+import { freePort, startRedis } from '../../testkit/servers/index.ts';
+import { addLine, readPageApp } from '../../scripts/matrix/page-app.ts';
 import { compile, generatedFiles, temporaryFolder, toJs } from './run.js';
-import { describeWithRedisServer, newRedis } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { describeWithRedisServer, newRedis } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 
 describeWithRedisServer('the app that a newcomer builds', () => {
   let server: Awaited<ReturnType<typeof startRedis>>;

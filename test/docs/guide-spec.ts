@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { forJest } from '../../scripts/matrix/page-app.mjs';
+import { forJest } from '../../scripts/matrix/page-app.ts';
 import { codeBlocks } from './markdown.js';
 import { readPage } from './pages.js';
 import { compile, temporaryFolder } from './run.js';

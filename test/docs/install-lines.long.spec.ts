@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { appRows } from '../../scripts/matrix/rows.mjs';
+import { appRows } from '../../scripts/matrix/rows.ts';
 import { pages, readPage } from './pages.js';
 
 test.each(['@nestjs/schedule', '@nestjs/terminus', '@nestjs/config'])(

@@ -7,8 +7,8 @@ import { CronLocked, LockArgumentError, type LockClient } from 'nestjs-redis-loc
 import { Mutex } from 'redis-semaphore';
 import Redlock from 'redlock';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { LockFixture } from '../support/lock-fixture.js';
-import { describeWithRedis, describeWithRedisServer } from '../support/redis.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { describeWithRedis, describeWithRedisServer } from '../support/servers/redis.js';
 import { codeBlocks } from './markdown.js';
 import { readPage } from './pages.js';
 import { compile, temporaryFolder } from './run.js';

@@ -4,11 +4,11 @@ import { describe, expect, it } from '@jest/globals';
 import * as library from 'nestjs-redis-lock';
 import { createLockClient, LockError } from 'nestjs-redis-lock';
 import { DEFAULTS } from '../../libs/redis-lock/src/client/options/option-table.js';
-import { startRedis } from '../../testkit/servers/index.mjs';
+import { startRedis } from '../../testkit/servers/index.ts';
 import { anchors, codeBlocks, links, sections, table, tableRows } from './markdown.js';
 import { originals, pages as documentation, readPage as read } from './pages.js';
 import { eventFields, typeCheck } from './type-check.js';
-import { describeWithRedisServer, newRedis } from '../support/redis.js';
+import { describeWithRedisServer, newRedis } from '../support/servers/redis.js';
 
 const root = join(import.meta.dirname, '../..');
 const broken = 'test/docs/broken.md';

@@ -1,4 +1,4 @@
-import { forJest } from '../../scripts/matrix/page-app.mjs';
+import { forJest } from '../../scripts/matrix/page-app.ts';
 import { blockOf } from './recipes/recipe.js';
 import { compile, temporaryFolder } from './run.js';
 

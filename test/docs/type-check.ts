@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import ts from 'typescript';
-import { forJest } from '../../scripts/matrix/page-app.mjs';
+import { forJest } from '../../scripts/matrix/page-app.ts';
 import type { CodeBlock } from './markdown.js';
 
 /** Something that the compiler does not like in a block. */

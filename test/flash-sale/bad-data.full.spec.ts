@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { AppConfig } from '../../apps/flash-sale/src/config/app-config.js';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
-import { Control } from '../../scripts/demo/control.mjs';
-import { Cleanup } from '../../testkit/cleanup.mjs';
-import { describeWithMariadb } from '../support/redis.js';
+import { Control } from '../../scripts/demo/control.ts';
+import { Cleanup } from '../../testkit/cleanup.ts';
+import { describeWithMariadb } from '../support/servers/redis.js';
 import { useNodes } from './support/use-nodes.js';
 
 const headers = { 'content-type': 'application/json', 'sec-fetch-site': 'same-origin', 'x-user-id': '7' };

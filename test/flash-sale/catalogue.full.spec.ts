@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { LockService } from 'nestjs-redis-lock';
-import { describeWithMariadb } from '../support/redis.js';
+import { describeWithMariadb } from '../support/servers/redis.js';
 import { useNodes } from './support/use-nodes.js';
 
 describeWithMariadb('The catalogue', () => {

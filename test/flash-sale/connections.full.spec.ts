@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
 import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
-import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../testkit/servers/index.mjs';
-import { describeWithServers } from '../support/redis.js';
+import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../testkit/servers/index.ts';
+import { describeWithServers } from '../support/servers/redis.js';
 
 /** mysql2's default. */
 const POOL_SIZE = 10;

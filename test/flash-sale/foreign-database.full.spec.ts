@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { DataSource } from 'typeorm';
 import { refuseForeignDatabase } from '../../apps/flash-sale/src/database/foreign-database.js';
-import { describeWithMariadbServer } from '../support/redis.js';
+import { describeWithMariadbServer } from '../support/servers/redis.js';
 import { FIRST_RELEASE_DATABASE, SaleDatabase } from './support/sale-database.js';
 
 const PRODUCT = 'CREATE TABLE product (id INT PRIMARY KEY, name TEXT);';

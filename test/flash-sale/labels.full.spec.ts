@@ -1,6 +1,6 @@
 import { expect, jest, test } from '@jest/globals';
 import { Carrier } from '../../apps/flash-sale/src/labels/carrier.js';
-import { describeWithMariadb } from '../support/redis.js';
+import { describeWithMariadb } from '../support/servers/redis.js';
 import { useNodes } from './support/use-nodes.js';
 
 describeWithMariadb('POST /labels/:orderId', () => {

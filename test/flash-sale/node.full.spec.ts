@@ -3,11 +3,11 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
 import { createConnection, type Connection } from 'mysql2/promise';
 import { createLockClient } from 'nestjs-redis-lock';
-import { Child } from '../../testkit/child.mjs';
-import { startNode } from '../../testkit/sale/node.mjs';
-import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../testkit/servers/index.mjs';
-import { describeIf, describeWithServers } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { Child } from '../../testkit/child.ts';
+import { startNode } from '../../testkit/sale/node.ts';
+import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../testkit/servers/index.ts';
+import { describeIf, describeWithServers } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 
 const main = fileURLToPath(new URL('../../apps/flash-sale/dist/main.js', import.meta.url));
 

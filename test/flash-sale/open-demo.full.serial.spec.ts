@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { Child } from '../../testkit/child.mjs';
+import { Child } from '../../testkit/child.ts';
 import { root } from '../../testkit/run.mjs';
 import { describeWithBrowser } from '../dashboard/support/browser.js';
-import { describeWithServers } from '../support/redis.js';
+import { describeWithServers } from '../support/servers/redis.js';
 import { authorize, execute } from './support/swagger-ui.js';
 
 const DEMO_TIMEOUT_MS = 300_000;
@@ -14,7 +14,7 @@ describeWithServers('The demo with --open', () => {
   beforeAll(async () => {
     // With BROWSER, the desktop's browser stays closed.
     const env = { PATH: process.env.PATH, HOME: process.env.HOME, BROWSER: 'true' };
-    demo = new Child(process.execPath, ['scripts/demo/index.mjs', '--open'], { cwd: root, env });
+    demo = new Child(process.execPath, ['scripts/demo/index.ts', '--open'], { cwd: root, env });
     [, url = ''] = await demo.printed(/its routes at (\S+)/, DEMO_TIMEOUT_MS);
   }, DEMO_TIMEOUT_MS);
 

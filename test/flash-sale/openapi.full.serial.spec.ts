@@ -6,10 +6,10 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { OpenAPIObject } from '@nestjs/swagger';
 import { AppConfig } from '../../apps/flash-sale/src/config/app-config.js';
-import { Child } from '../../testkit/child.mjs';
-import { Cleanup } from '../../testkit/cleanup.mjs';
+import { Child } from '../../testkit/child.ts';
+import { Cleanup } from '../../testkit/cleanup.ts';
 import { describeWithBrowser } from '../dashboard/support/browser.js';
-import { describeWithMariadb } from '../support/redis.js';
+import { describeWithMariadb } from '../support/servers/redis.js';
 import { authorize, execute } from './support/swagger-ui.js';
 import { useNodes } from './support/use-nodes.js';
 

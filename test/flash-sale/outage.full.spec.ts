@@ -6,9 +6,9 @@ import { filter, firstValueFrom, take, toArray } from 'rxjs';
 import { DataSource } from 'typeorm';
 import { LiveSale } from '../../apps/flash-sale/src/page/live-sale.js';
 import { BooksService } from '../../apps/flash-sale/src/queued/books.service.js';
-import type { ServerProcess } from '../../testkit/servers/server-process.mjs';
-import { describeWithServers } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import type { ServerProcess } from '../../testkit/servers/server-process.ts';
+import { describeWithServers } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { QueuedSale } from './support/queued-sale.js';
 
 type Server = 'Redis' | 'The database';

@@ -5,17 +5,17 @@ import type { AxeResults } from 'axe-core';
 import { createConnection, type Connection } from 'mysql2/promise';
 import type { BrowserContextOptions, Page } from 'playwright-core';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
-import { Control } from '../../scripts/demo/control.mjs';
-import { newSale } from '../../scripts/demo/sale.mjs';
-import { actions } from '../../scripts/demo/actions.mjs';
-import { Cleanup } from '../../testkit/cleanup.mjs';
-import { createDatabase, type Database } from '../../testkit/sale/database.mjs';
-import { startNode, type SaleNode } from '../../testkit/sale/node.mjs';
-import { Nodes } from '../../testkit/sale/nodes.mjs';
-import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../testkit/servers/index.mjs';
-import { waitFor } from '../support/wait-for.js';
+import { Control } from '../../scripts/demo/control.ts';
+import { newSale } from '../../scripts/demo/sale.ts';
+import { actions } from '../../scripts/demo/actions.ts';
+import { Cleanup } from '../../testkit/cleanup.ts';
+import { createDatabase, type Database } from '../../testkit/sale/database.ts';
+import { startNode, type SaleNode } from '../../testkit/sale/node.ts';
+import { Nodes } from '../../testkit/sale/nodes.ts';
+import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../testkit/servers/index.ts';
+import { waitFor } from '../support/time/wait-for.js';
 import { describeWithBrowser } from '../dashboard/support/browser.js';
-import { describeWithServers, newRedis } from '../support/redis.js';
+import { describeWithServers, newRedis } from '../support/servers/redis.js';
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 

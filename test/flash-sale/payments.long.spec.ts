@@ -3,7 +3,7 @@ import { Logger } from '@nestjs/common';
 import { getRepositoryToken } from '@nestjs/typeorm';
 import type { Repository } from 'typeorm';
 import { Payment } from '../../apps/flash-sale/src/payments/payment.entity.js';
-import { describeWithMariadb } from '../support/redis.js';
+import { describeWithMariadb } from '../support/servers/redis.js';
 import { useNodes } from './support/use-nodes.js';
 
 describeWithMariadb('POST /payments/callback', () => {

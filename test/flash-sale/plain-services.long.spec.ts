@@ -2,9 +2,9 @@ import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/global
 import { PendingOrdersReport } from '../../apps/flash-sale/src/report/pending-orders.report.js';
 import { SeckillService } from '../../apps/flash-sale/src/seckill/seckill.service.js';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
-import { emptyDatabase, type TestDatabase } from '../support/mariadb.js';
-import { describeWithMariadb } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { emptyDatabase, type TestDatabase } from '../support/servers/mariadb.js';
+import { describeWithMariadb } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 
 describeWithMariadb('A copy of the app without the subclasses in demo', () => {
   let mariadb: TestDatabase;

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { readConfig } from '../../apps/flash-sale/src/config/app-config.js';
 import { Gate } from '../../apps/flash-sale/src/queued/gate.js';
 import { SaleRedis } from '../../apps/flash-sale/src/queued/sale-redis.js';
-import { Network } from '../../testkit/network/network.mjs';
-import { describeWithServers } from '../support/redis.js';
-import { deferred, waitFor } from '../support/wait-for.js';
+import { Network } from '../../testkit/network/network.ts';
+import { describeWithServers } from '../support/servers/redis.js';
+import { deferred, waitFor } from '../support/time/wait-for.js';
 import { QueuedSale } from './support/queued-sale.js';
 
 describeWithServers('The queued route, when Redis fails,', () => {

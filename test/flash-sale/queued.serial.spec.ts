@@ -8,8 +8,8 @@ import { OrderWorker } from '../../apps/flash-sale/src/queued/order.worker.js';
 import { ORDERS, type OrdersQueue } from '../../apps/flash-sale/src/queued/orders.queue.js';
 import { parseReservation } from '../../apps/flash-sale/src/queued/reservation.js';
 import { Reservations } from '../../apps/flash-sale/src/queued/reservations.js';
-import { describeWithServers } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { describeWithServers } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { QueuedSale } from './support/queued-sale.js';
 
 /** What Redis says of a key that doesn't expire. */

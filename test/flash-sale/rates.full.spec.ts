@@ -1,7 +1,7 @@
 import { expect, jest, test } from '@jest/globals';
 import { CentralBank } from '../../apps/flash-sale/src/rates/central-bank.js';
-import { describeWithMariadb } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { describeWithMariadb } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { useNodes } from './support/use-nodes.js';
 
 describeWithMariadb('GET /rates', () => {

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { DataSource } from 'typeorm';
-import { describeWithServers } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { describeWithServers } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { QueuedSale } from './support/queued-sale.js';
 
 describeWithServers('The reconciler, with several open gates,', () => {

@@ -3,8 +3,8 @@ import { LockService } from 'nestjs-redis-lock';
 import { StatsService } from '../../apps/flash-sale/src/demo/stats.service.js';
 import { AppConfig } from '../../apps/flash-sale/src/config/app-config.js';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
-import { describeWithMariadb } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { describeWithMariadb } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { useNodes } from './support/use-nodes.js';
 
 const OWN_PAGE = { 'sec-fetch-site': 'same-origin' };

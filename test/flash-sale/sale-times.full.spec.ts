@@ -9,10 +9,10 @@ import { AppConfig, readConfig } from '../../apps/flash-sale/src/config/app-conf
 import { StarterModule } from '../../apps/flash-sale/src/starter.module.js';
 import { SaleTimesToUtc } from '../../apps/flash-sale/src/upgrade/sale-times-to-utc.js';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
-import { Child } from '../../testkit/child.mjs';
-import { Cleanup } from '../../testkit/cleanup.mjs';
-import { describeWithMariadbServer, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { Child } from '../../testkit/child.ts';
+import { Cleanup } from '../../testkit/cleanup.ts';
+import { describeWithMariadbServer, sharedRedisUrl, uniquePrefix } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { FIRST_RELEASE_DATABASE, SaleDatabase, type BeforeQuery } from './support/sale-database.js';
 
 const MAIN = fileURLToPath(new URL('../../apps/flash-sale/dist/main.js', import.meta.url));

@@ -7,8 +7,8 @@ import { NodeReporter } from '../../apps/flash-sale/src/page/node-reporter.js';
 import type { NodeReport } from '../../apps/flash-sale/src/page/reports.js';
 import { SaleRedis } from '../../apps/flash-sale/src/queued/sale-redis.js';
 import type { TestApp } from '../../apps/flash-sale/test/test-app.js';
-import { describeWithMariadb } from '../support/redis.js';
-import { deferred, waitFor } from '../support/wait-for.js';
+import { describeWithMariadb } from '../support/servers/redis.js';
+import { deferred, waitFor } from '../support/time/wait-for.js';
 import { useNodes } from './support/use-nodes.js';
 
 const routes = ['', '/interceptor', '/simple', '/in-process'];

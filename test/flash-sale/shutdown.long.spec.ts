@@ -4,8 +4,8 @@ import { expect, jest, test } from '@jest/globals';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { OrderWorker } from '../../apps/flash-sale/src/queued/order.worker.js';
 import { ProcessLocks } from '../../apps/flash-sale/src/seckill/process-locks.js';
-import { describeWithServers } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { describeWithServers } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { QueuedSale } from './support/queued-sale.js';
 
 describeWithServers('A node that shuts down', () => {

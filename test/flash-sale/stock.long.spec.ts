@@ -1,8 +1,8 @@
 import { beforeAll, expect, jest, test } from '@jest/globals';
 import { StockService } from '../../apps/flash-sale/src/stock/stock.service.js';
 import type { TestResponse, TestApp } from '../../apps/flash-sale/test/test-app.js';
-import { describeWithMariadb } from '../support/redis.js';
-import { deferred } from '../support/wait-for.js';
+import { describeWithMariadb } from '../support/servers/redis.js';
+import { deferred } from '../support/time/wait-for.js';
 import { useNodes } from './support/use-nodes.js';
 
 /** Larger than any fencing token issued before the year 2200. */

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
-import { describeWithMariadbServer, uniquePrefix } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { describeWithMariadbServer, uniquePrefix } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { FIRST_RELEASE_DATABASE, SaleDatabase } from './support/sale-database.js';
 
 describeWithMariadbServer('Upgrading the example app', () => {

@@ -3,10 +3,10 @@ import { HealthIndicatorService } from '@nestjs/terminus';
 import { LockService } from 'nestjs-redis-lock';
 import { LockHealthIndicator } from 'nestjs-redis-lock/terminus';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { CommandLog } from '../support/command-log.js';
-import { rejection } from '../support/outcomes.js';
-import { describeWithRedis, newRedis, testWithRedisServer } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { CommandLog } from '../support/inspecting/command-log.js';
+import { rejection } from '../support/assertions/outcomes.js';
+import { describeWithRedis, newRedis, testWithRedisServer } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { healthApp } from './health-app.js';
 
 describeWithRedis('LockHealthIndicator', () => {

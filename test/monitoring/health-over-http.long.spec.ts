@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { RedisLockModule } from 'nestjs-redis-lock';
-import { startNodes } from '../../testkit/topologies/index.mjs';
+import { startNodes } from '../../testkit/topologies/index.ts';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import type { TestResponse, TestServer } from '../nest/support/test-server.js';
-import { timed } from '../support/outcomes.js';
-import { describeWithRedisServer } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { timed } from '../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { Checks, healthApp } from './health-app.js';
 
 describeWithRedisServer('A health check over HTTP', () => {

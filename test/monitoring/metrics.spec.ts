@@ -5,11 +5,11 @@ import { METRICS, METRIC_PREFIX, type Metric } from '../../libs/redis-lock/src/o
 import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';
 import { sections, tableRows } from '../docs/markdown.js';
 import { readPage } from '../docs/pages.js';
-import { LockFixture } from '../support/lock-fixture.js';
-import { rejection } from '../support/outcomes.js';
-import { untilQueued } from '../support/queue.js';
-import { describeWithRedis, testWithRedisServer } from '../support/redis.js';
-import { deferred, waitFor } from '../support/wait-for.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { rejection } from '../support/assertions/outcomes.js';
+import { untilQueued } from '../support/inspecting/queue.js';
+import { describeWithRedis, testWithRedisServer } from '../support/servers/redis.js';
+import { deferred, waitFor } from '../support/time/wait-for.js';
 import { OtelSdk } from './otel-sdk.js';
 import { ALERTS, alertQueries } from './promql.js';
 

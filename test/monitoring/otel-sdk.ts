@@ -5,7 +5,7 @@ import { MeterProvider, MetricReader, type Histogram, type MetricData } from '@o
 import { TracerProvider, InMemorySpanExporter, SimpleSpanProcessor, type ReadableSpan } from '@opentelemetry/sdk-trace';
 import type { LockTelemetry } from '../../libs/redis-lock/src/shared/telemetry.js';
 import { openTelemetry, type OpenTelemetryOptions } from 'nestjs-redis-lock/otel';
-import { waitFor } from '../support/wait-for.js';
+import { waitFor } from '../support/time/wait-for.js';
 
 /** Collects metrics when a test asks for them. */
 class Reader extends MetricReader {

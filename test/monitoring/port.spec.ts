@@ -4,7 +4,7 @@ import { openTelemetry } from 'nestjs-redis-lock/otel';
 import { MAX_TEMPLATES } from '../../libs/redis-lock/src/otel/client-metrics.js';
 import { SAMPLES_PER_SECOND } from '../../libs/redis-lock/src/otel/series.js';
 import { LockLostError } from '../../libs/redis-lock/src/shared/lock.errors.js';
-import { deferred, waitFor } from '../support/wait-for.js';
+import { deferred, waitFor } from '../support/time/wait-for.js';
 import { OtelSdk } from './otel-sdk.js';
 import { acquire, startAcquire, busy, healthy, immediate, oneLock, order, released } from './port-events.js';
 

@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
 import { openTelemetry } from 'nestjs-redis-lock/otel';
 import { meterProvider, MetricsModule } from '../../apps/flash-sale/src/metrics/metrics.module.js';
-import { startPrometheus, type PrometheusServer } from '../../testkit/servers/index.mjs';
+import { startPrometheus, type PrometheusServer } from '../../testkit/servers/index.ts';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import type { TestServer } from '../nest/support/test-server.js';
-import { rejection } from '../support/outcomes.js';
-import { describeWithPrometheus, describeWithRedis } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { rejection } from '../support/assertions/outcomes.js';
+import { describeWithPrometheus, describeWithRedis } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { ALERTS, alertQueries, dashboardQueries, partsOf } from './promql.js';
 
 describeWithRedis('The metrics endpoint of the example app', () => {

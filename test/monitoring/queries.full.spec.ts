@@ -5,8 +5,8 @@ import { describe, expect, test } from '@jest/globals';
 import { PrometheusExporter } from '@opentelemetry/exporter-prometheus';
 import { MeterProvider } from '@opentelemetry/sdk-metrics';
 import { openTelemetry } from 'nestjs-redis-lock/otel';
-import { findPromtool } from '../../testkit/servers/index.mjs';
-import { describeWithPrometheus } from '../support/redis.js';
+import { findPromtool } from '../../testkit/servers/index.ts';
+import { describeWithPrometheus } from '../support/servers/redis.js';
 import { everythingOnce } from './port-events.js';
 import { ALERTS, alertQueries, dashboardQueries, partsOf, selects, seriesOf } from './promql.js';
 

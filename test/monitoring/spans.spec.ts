@@ -3,12 +3,12 @@ import { Injectable } from '@nestjs/common';
 import { CronLocked, Locked, type LockOptions } from 'nestjs-redis-lock';
 import { openTelemetry } from 'nestjs-redis-lock/otel';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { LockFixture } from '../support/lock-fixture.js';
-import { rejection } from '../support/outcomes.js';
-import { untilQueued } from '../support/queue.js';
-import { describeWithRedis, testWithRedisServer } from '../support/redis.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { rejection } from '../support/assertions/outcomes.js';
+import { untilQueued } from '../support/inspecting/queue.js';
+import { describeWithRedis, testWithRedisServer } from '../support/servers/redis.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
-import { waitFor } from '../support/wait-for.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { OtelSdk } from './otel-sdk.js';
 
 const HOLDER = new URL('traced-holder.mjs', import.meta.url);

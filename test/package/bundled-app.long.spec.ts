@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { describeWithRedis, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
+import { describeWithRedis, sharedRedisUrl, uniquePrefix } from '../support/servers/redis.js';
 
 const run = promisify(execFile);
 const modules = join(import.meta.dirname, '../../node_modules');

@@ -4,8 +4,8 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { PROTOCOL_VERSION } from '../../libs/redis-lock/src/store/layout.js';
-import { publishedScripts } from '../support/published-scripts.js';
-import { digestsIn } from '../support/scripts.js';
+import { publishedScripts } from '../support/inspecting/published-scripts.js';
+import { digestsIn } from '../support/inspecting/scripts.js';
 
 const require = createRequire(import.meta.url);
 const { protocol, scripts } = publishedScripts();

@@ -1,8 +1,8 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { randomOf } from '../../testkit/campaign/plan.mjs';
-import { describeWithRedisServer } from '../support/redis.js';
-import { SEED } from '../support/seed.js';
+import { randomOf } from '../../testkit/campaign/plan.ts';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { SEED } from '../support/assertions/seed.js';
 import { describeBothWays } from './support/versions.js';
 
 describeWithRedisServer('Idempotent calls of both versions', () => {

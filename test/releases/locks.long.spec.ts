@@ -1,7 +1,7 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
 import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
-import { describeWithRedisServer } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { describeBothWays } from './support/versions.js';
 
 const KEYS = ['order:7', '{user:7}:cart', 'a}b', '{}{a', 'back\\slash', 'two words', '订单:é🔒', 'A#1/2*3!%'];

@@ -2,8 +2,8 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { describe, expect, test } from '@jest/globals';
 import type { Frame } from '../../libs/redis-lock/src/dashboard/frames.js';
-import { describeWithRedisServer } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { startShop, type Shop } from './support/shop.js';
 import { describeBothWays } from './support/versions.js';
 

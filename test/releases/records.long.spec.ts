@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { CronJob, CronTime } from 'cron';
 import type { AcquireTelemetry, LockClient } from 'nestjs-redis-lock';
-import { describeWithRedisServer } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { describeBothWays, type Version } from './support/versions.js';
 
 describeWithRedisServer('Features built on locks:', () => {

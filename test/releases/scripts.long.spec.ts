@@ -6,9 +6,9 @@ import { acquireScript } from '../../libs/redis-lock/src/store/redis/scripts/acq
 import { inspectScript } from '../../libs/redis-lock/src/store/redis/scripts/inspect.js';
 import { releaseScript } from '../../libs/redis-lock/src/store/redis/scripts/release.js';
 import { renewScript } from '../../libs/redis-lock/src/store/redis/scripts/renew.js';
-import { LockFixture } from '../support/lock-fixture.js';
-import { describeWithRedisServer } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 import { LIBRARY, type Checkout } from './support/checkout.js';
 import { describeLastRelease } from './support/last-release.js';
 import { ScriptClient, type ScriptTexts } from './support/script-client.js';

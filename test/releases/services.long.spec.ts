@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import type * as Library from 'nestjs-redis-lock';
-import { PROFILES, Service } from '../../testkit/network/service-profiles.mjs';
-import { LockFixture } from '../support/lock-fixture.js';
-import { untilQueued } from '../support/queue.js';
-import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../support/redis.js';
+import { PROFILES, Service } from '../../testkit/network/service-profiles.ts';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { untilQueued } from '../support/inspecting/queue.js';
+import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../support/servers/redis.js';
 import { LIBRARY } from './support/checkout.js';
 import { describeLastRelease } from './support/last-release.js';
 

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test } from '@jest/globals';
 import type { LockHandle } from 'nestjs-redis-lock';
-import { Network } from '../../testkit/network/network.mjs';
-import { describeWithRedisServer } from '../support/redis.js';
-import { leftOf } from '../support/wait-for.js';
+import { Network } from '../../testkit/network/network.ts';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { leftOf } from '../support/time/wait-for.js';
 import { describeBothWays } from './support/versions.js';
 
 // Tokens are the server's time in µs; its clock for expiry may be some ms behind that.

@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { brokenClaims, type Results } from '../../scripts/demo/claims.mjs';
-import { Cleanup } from '../../testkit/cleanup.mjs';
-import { countTicks } from '../../scripts/demo/cron.mjs';
-import { ending } from '../../scripts/demo/ending.mjs';
-import { speedOf, turns } from '../../scripts/demo/speed.mjs';
-import { routes } from '../../testkit/sale/clicks.mjs';
+import { brokenClaims, type Results } from '../../scripts/demo/claims.ts';
+import { Cleanup } from '../../testkit/cleanup.ts';
+import { countTicks } from '../../scripts/demo/cron.ts';
+import { ending } from '../../scripts/demo/ending.ts';
+import { speedOf, turns } from '../../scripts/demo/speed.ts';
+import { routes } from '../../testkit/sale/clicks.ts';
 
 const firing = (at: number, ran: boolean) => ({ at, ran });
 const node = (...firings: { at: number; ran: boolean }[]) => ({ indexHits: 0, firings });

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { findBinary } from '../../testkit/servers/find-binary.mjs';
 import { root, run } from '../../testkit/run.mjs';
-import { describeIf } from '../support/redis.js';
+import { describeIf } from '../support/servers/redis.js';
 import { AptMirror } from './apt-mirror.js';
 
 const { scripts } = JSON.parse(await readFile(join(root, 'package.json'), 'utf8')) as {
@@ -152,7 +152,7 @@ describe('In a new clone', () => {
 
 test('Jest without npm test names the flag that it needs, and passes with it', async () => {
   const jest = (NODE_OPTIONS: string): Promise<string> =>
-    run('node_modules/.bin/jest', ['test/support/wait-for.spec.ts'], { env: { ...process.env, NODE_OPTIONS } });
+    run('node_modules/.bin/jest', ['test/support/time/wait-for.spec.ts'], { env: { ...process.env, NODE_OPTIONS } });
   await expect(jest('')).rejects.toThrow(/npm test -- <spec>.*NODE_OPTIONS=--experimental-vm-modules/);
   expect(await jest('--experimental-vm-modules')).toContain('1 passed');
 }, 180_000);

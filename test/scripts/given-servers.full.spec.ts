@@ -1,22 +1,22 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
-import { startServers } from '../../scripts/demo/servers.mjs';
-import { Child } from '../../testkit/child.mjs';
-import { Cleanup } from '../../testkit/cleanup.mjs';
-import { queryServer } from '../../testkit/servers/given-servers.mjs';
+import { startServers } from '../../scripts/demo/servers.ts';
+import { Child } from '../../testkit/child.ts';
+import { Cleanup } from '../../testkit/cleanup.ts';
+import { queryServer } from '../../testkit/servers/given-servers.ts';
 import { addressOf } from '../../testkit/servers/given-urls.mjs';
 import { root, run } from '../../testkit/run.mjs';
-import { createDatabase } from '../../testkit/sale/database.mjs';
-import { freePort, startMariadb, startRedis } from '../../testkit/servers/index.mjs';
-import type { MariadbServer, RedisServer } from '../../testkit/servers/index.mjs';
-import { CommandLog } from '../support/command-log.js';
-import { describeWithServers, newRedis } from '../support/redis.js';
+import { createDatabase } from '../../testkit/sale/database.ts';
+import { freePort, startMariadb, startRedis } from '../../testkit/servers/index.ts';
+import type { MariadbServer, RedisServer } from '../../testkit/servers/index.ts';
+import { CommandLog } from '../support/inspecting/command-log.js';
+import { describeWithServers, newRedis } from '../support/servers/redis.js';
 
 const PASSWORD = 's3cret';
-const DEMO = ['scripts/demo/index.mjs'];
-const TESTS = ['--experimental-vm-modules', 'scripts/test/index.mjs', '--runInBand'];
-const SMALL_SPEC = 'test/support/wait-for.spec.ts';
+const DEMO = ['scripts/demo/index.ts'];
+const TESTS = ['--experimental-vm-modules', 'scripts/test/index.ts', '--runInBand'];
+const SMALL_SPEC = 'test/support/time/wait-for.spec.ts';
 
 test.each([
   ['redis://shop:p@ss@[::1]:6380/2', '[::1]:6380'],
@@ -143,7 +143,7 @@ describeWithServers("On another project's servers", () => {
   test('a postgres:// URL gives the tests and the demo a private server', async () => {
     const env = { DATABASE_URL: `postgres://shop:${PASSWORD}@127.0.0.1:${await freePort()}/shop` };
     const notice = "DATABASE_URL isn't a mysql:// URL, so a private server is used instead.";
-    const output = await command([...TESTS, 'test/support/mariadb.spec.ts'], env);
+    const output = await command([...TESTS, 'test/support/servers/mariadb.spec.ts'], env);
     expect(output).toContain(notice);
     expect(output).toContain('\n1 passed');
     setEnv(env);

@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
-import { freePort } from '../../testkit/servers/free-port.mjs';
-import { Network } from '../../testkit/network/network.mjs';
-import { startRedis, type RedisServer } from '../../testkit/servers/index.mjs';
-import { describeWithRedisServer, newRedis, uniquePrefix } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { freePort } from '../../testkit/servers/free-port.ts';
+import { Network } from '../../testkit/network/network.ts';
+import { startRedis, type RedisServer } from '../../testkit/servers/index.ts';
+import { describeWithRedisServer, newRedis, uniquePrefix } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 
 describe('The network between clients and a server', () => {
   let server: Server;

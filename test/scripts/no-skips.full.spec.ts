@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { expect, test } from '@jest/globals';
 import { root } from '../../testkit/run.mjs';
-import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
 
 async function runTests(
   args: readonly string[],
   env: NodeJS.ProcessEnv = {},
 ): Promise<{ code: unknown; summary: string }> {
-  const runner = spawn(process.execPath, ['--experimental-vm-modules', 'scripts/test/index.mjs', ...args], {
+  const runner = spawn(process.execPath, ['--experimental-vm-modules', 'scripts/test/index.ts', ...args], {
     cwd: root,
     env: { ...process.env, ...env },
     stdio: ['ignore', 'pipe', 'ignore'],

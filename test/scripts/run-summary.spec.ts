@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { AggregatedResult } from '@jest/test-result';
 import { root } from '../../testkit/run.mjs';
-import { slowestOf, summaryOf } from '../../scripts/test/summary.mjs';
+import { slowestOf, summaryOf } from '../../scripts/test/summary.ts';
 
 describe('The summary of a test run', () => {
   const good = { success: true, numPassedTests: 7, numFailedTests: 0, numRuntimeErrorTestSuites: 0, testResults: [] };

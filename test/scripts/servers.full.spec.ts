@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect, jest, test } from '@jest/globals';
 import { createConnection } from 'mysql2/promise';
-import { ServerProcess } from '../../testkit/servers/server-process.mjs';
-import { startMariadb, startRedis } from '../../testkit/servers/index.mjs';
+import { ServerProcess } from '../../testkit/servers/server-process.ts';
+import { startMariadb, startRedis } from '../../testkit/servers/index.ts';
 import { accepts } from './accepts.js';
-import { describeWithMariadbServer, describeWithRedisServer, newRedis } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { describeWithMariadbServer, describeWithRedisServer, newRedis } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 
 const run = promisify(execFile);
 
@@ -94,7 +94,7 @@ describeWithRedisServer('startRedis', () => {
   });
 
   test('leaves nothing behind when the parent process is killed', async () => {
-    const servers = new URL('../../testkit/servers/index.mjs', import.meta.url).href;
+    const servers = new URL('../../testkit/servers/index.ts', import.meta.url).href;
     const script = `
       const { startRedis } = await import(${JSON.stringify(servers)});
       const { port, directory } = await startRedis();

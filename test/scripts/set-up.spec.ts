@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { accepts } from './accepts.js';
-import { waitFor } from '../support/wait-for.js';
+import { waitFor } from '../support/time/wait-for.js';
 
 const ROOT = new URL('../../', import.meta.url);
 
 /** A set-up whose program starts another that never ends, as an `npm ci` that has much to do. The port where it listens is in `<name>.port`. */
 const SET_UP = `
   import { oneAtATime } from '${new URL('scripts/setup/one-at-a-time.mjs', ROOT).href}';
-  import { Janitor } from '${new URL('testkit/janitor.mjs', ROOT).href}';
+  import { Janitor } from '${new URL('testkit/janitor.ts', ROOT).href}';
   import { run } from '${new URL('testkit/run.mjs', ROOT).href}';
   const [name] = process.argv.slice(1);
   const program = \`const server = require('net').createServer().listen(0, '127.0.0.1', () =>

@@ -2,10 +2,15 @@ import { existsSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import calculateSlot from 'cluster-key-slot';
 import { Cluster, Redis } from 'ioredis';
-import { findValkeyServer, startRedis, type RedisServer } from '../../testkit/servers/index.mjs';
-import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.mjs';
-import { describeWithFaketime, describeWithRedisServer, describeWithValkey, newRedis } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { findValkeyServer, startRedis, type RedisServer } from '../../testkit/servers/index.ts';
+import { startCluster, startNodes, startSentinelGroup } from '../../testkit/topologies/index.ts';
+import {
+  describeWithFaketime,
+  describeWithRedisServer,
+  describeWithValkey,
+  newRedis,
+} from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 
 interface Process {
   pid: number | undefined;

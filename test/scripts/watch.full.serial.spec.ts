@@ -1,12 +1,12 @@
 import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
-import { CheckoutCopy } from '../../testkit/checkout-copy.mjs';
-import { Child } from '../../testkit/child.mjs';
-import { Cleanup } from '../../testkit/cleanup.mjs';
+import { CheckoutCopy } from '../../testkit/checkout-copy.ts';
+import { Child } from '../../testkit/child.ts';
+import { Cleanup } from '../../testkit/cleanup.ts';
 import { root } from '../../testkit/run.mjs';
-import { emptyDatabase } from '../support/mariadb.js';
-import { describeWithMariadb, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
+import { emptyDatabase } from '../support/servers/mariadb.js';
+import { describeWithMariadb, sharedRedisUrl, uniquePrefix } from '../support/servers/redis.js';
 
 const STARTS_WITHIN_MS = 180_000;
 const EDITED = 'libs/redis-lock/src/index.ts';

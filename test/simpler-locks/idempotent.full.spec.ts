@@ -1,10 +1,10 @@
 import { beforeEach, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import type { LockClient } from 'nestjs-redis-lock';
-import { LockFixture } from '../support/lock-fixture.js';
-import { aborted, rejection } from '../support/outcomes.js';
-import { describeWithRedisServer } from '../support/redis.js';
-import { deferred, waitFor } from '../support/wait-for.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { aborted, rejection } from '../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { deferred, waitFor } from '../support/time/wait-for.js';
 
 interface Receipt {
   readonly order: string;

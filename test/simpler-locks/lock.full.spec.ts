@@ -3,14 +3,14 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import { lockKey, LockLostError, type LockClient } from 'nestjs-redis-lock';
 import { BlindLock, CountingLock, ProcessLocks, ScriptLock, TokenLock, TwoStepLock } from './naive-locks.js';
-import type { Command } from '../support/command-log.js';
+import type { Command } from '../support/inspecting/command-log.js';
 import { Shop } from './shop.js';
-import { LockFixture } from '../support/lock-fixture.js';
-import { connected } from '../support/connected.js';
-import { recordEvents, rejection } from '../support/outcomes.js';
-import { untilListening } from '../support/queue.js';
-import { describeWithRedisServer } from '../support/redis.js';
-import { deferred, waitFor } from '../support/wait-for.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
+import { connected } from '../support/time/connected.js';
+import { recordEvents, rejection } from '../support/assertions/outcomes.js';
+import { untilListening } from '../support/inspecting/queue.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { deferred, waitFor } from '../support/time/wait-for.js';
 
 const MINUTE = 60_000;
 

@@ -1,10 +1,10 @@
 import { beforeEach, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import type { LockClient, Semaphore } from 'nestjs-redis-lock';
-import { LockFixture } from '../support/lock-fixture.js';
+import { LockFixture } from '../support/fixtures/lock-fixture.js';
 import { haveListened } from '../client/shares/listening.js';
-import { describeWithRedisServer } from '../support/redis.js';
-import { deferred, waitFor } from '../support/wait-for.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { deferred, waitFor } from '../support/time/wait-for.js';
 
 const MINUTE = 60_000;
 
@@ -142,7 +142,7 @@ describeWithRedisServer("Where a simpler pool fails, our semaphore doesn't:", ()
 
   /** A process that takes a permit and is killed. */
   async function diesHolding(): Promise<unknown> {
-    const dies = fixture.process(new URL('../support/lock-process.mjs', import.meta.url), {
+    const dies = fixture.process(new URL('../support/processes/lock-process.mjs', import.meta.url), {
       hold: [{ key: 'pool', options: { permits: 2, ttl: 3_000 } }],
     });
     await dies.waitForEvent('obtained');

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { LockUnavailableError } from 'nestjs-redis-lock';
-import { Network } from '../../testkit/network/network.mjs';
+import { Network } from '../../testkit/network/network.ts';
 import { RedlockServers } from '../store/redlock/servers.js';
-import { rejection } from '../support/outcomes.js';
-import { describeWithRedisServer } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { rejection } from '../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../support/servers/redis.js';
+import { waitFor } from '../support/time/wait-for.js';
 
 const TTL = 10_000;
 /** What is taken off a lease for clocks that run at different speeds: 1 % and 2 ms. */

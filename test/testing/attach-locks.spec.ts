@@ -9,8 +9,8 @@ import {
   RedisLockModule,
 } from 'nestjs-redis-lock';
 import { attachLocks } from 'nestjs-redis-lock/testing';
-import { rejection, thrownBy } from '../support/outcomes.js';
-import { describeWithRedis } from '../support/redis.js';
+import { rejection, thrownBy } from '../support/assertions/outcomes.js';
+import { describeWithRedis } from '../support/servers/redis.js';
 import { locksOf, NestFixture } from '../nest/support/nest-fixture.js';
 
 @Injectable()

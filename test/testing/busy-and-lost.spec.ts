@@ -16,8 +16,8 @@ import {
 } from 'nestjs-redis-lock';
 import { makeBusy, makeLost } from 'nestjs-redis-lock/testing';
 import { NestFixture, locksOf } from '../nest/support/nest-fixture.js';
-import { recordEvents, rejection } from '../support/outcomes.js';
-import { describeWithRedis, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
+import { recordEvents, rejection } from '../support/assertions/outcomes.js';
+import { describeWithRedis, sharedRedisUrl, uniquePrefix } from '../support/servers/redis.js';
 
 /** Overrides the fixture's options, which use Redis. */
 const IN_MEMORY: Partial<RedisLockModuleOptions> = { connection: undefined, store: 'memory' };

@@ -8,7 +8,7 @@ import {
   type LockClient,
 } from 'nestjs-redis-lock';
 import { makeBusy, makeLost } from 'nestjs-redis-lock/testing';
-import { waitFor } from '../support/wait-for.js';
+import { waitFor } from '../support/time/wait-for.js';
 
 // Uses everything that Jest fakes by default: Date, performance, timers, setImmediate, nextTick, queueMicrotask.
 describe("A client on the memory store, under Jest's fake timers", () => {

@@ -17,8 +17,8 @@ import {
 import { attachLocks, RecordingLockService } from 'nestjs-redis-lock/testing';
 import { lastValueFrom, Observable, of } from 'rxjs';
 import { TestServer } from '../nest/support/test-server.js';
-import { rejection } from '../support/outcomes.js';
-import { deferred } from '../support/wait-for.js';
+import { rejection } from '../support/assertions/outcomes.js';
+import { deferred } from '../support/time/wait-for.js';
 
 @Injectable()
 class Orders {

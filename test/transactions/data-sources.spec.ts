@@ -4,8 +4,8 @@ import { Test } from '@nestjs/testing';
 import { LockService } from 'nestjs-redis-lock';
 import { DataSource, EntityManager } from 'typeorm';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { ChildProcess } from '../support/child-process.js';
-import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
+import { ChildProcess } from '../support/processes/child-process.js';
+import { describeWithMariadb, describeWithRedis } from '../support/servers/redis.js';
 import { addInvoice, asInBundle, DatabaseFixture, Invoice } from './support/database.js';
 
 describeWithRedis('A data source is found', () => {

@@ -10,8 +10,8 @@ import {
   Transactional,
 } from 'typeorm-transactional';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { emptyDatabase, type TestDatabase } from '../support/mariadb.js';
-import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
+import { emptyDatabase, type TestDatabase } from '../support/servers/mariadb.js';
+import { describeWithMariadb, describeWithRedis } from '../support/servers/redis.js';
 import {
   ClsModule,
   ClsPluginTransactional,

@@ -1,4 +1,4 @@
-import { describeWithMariadb } from '../support/redis.js';
-import { describeFencedWrites } from './fenced-writes.js';
+import { describeWithMariadb } from '../support/servers/redis.js';
+import { describeFencedWrites } from './support/fenced-writes.js';
 
 describeWithMariadb('fencedUpdate', () => describeFencedWrites('mariadb'));

@@ -1,4 +1,4 @@
-import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
+import { describeWithMariadb, describeWithRedis } from '../support/servers/redis.js';
 import { testRandomPrograms } from './support/nesting-property.js';
 
 describeWithRedis('Calls, rollbacks and retries under holdLocksUntilCommit, nested at random', () => {

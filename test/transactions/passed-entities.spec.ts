@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { Locked, type LockService } from 'nestjs-redis-lock';
 import { EntitySchema, type EntityManager } from 'typeorm';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
+import { describeWithMariadb, describeWithRedis } from '../support/servers/redis.js';
 import { DatabaseFixture } from './support/database.js';
 
 class Invoice {

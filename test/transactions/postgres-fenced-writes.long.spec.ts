@@ -1,4 +1,4 @@
-import { describeWithPostgres } from '../support/redis.js';
-import { describeFencedWrites } from './fenced-writes.js';
+import { describeWithPostgres } from '../support/servers/redis.js';
+import { describeFencedWrites } from './support/fenced-writes.js';
 
 describeWithPostgres('fencedUpdate', () => describeFencedWrites('postgres'));

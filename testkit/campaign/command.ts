@@ -1,17 +1,17 @@
-import { Cleanup, cleanUpOnSignals } from '../cleanup.mjs';
-import { isGood, textOf } from './figures.mjs';
-import { UsageError } from './options.mjs';
+import { Cleanup, cleanUpOnSignals } from '../cleanup.ts';
+import { isGood, textOf } from './figures.ts';
+import { UsageError } from './options.ts';
 
 /**
  * Runs a campaign as a command, printing its progress and then its figures. The exit code is 0 if all figures are good,
  * 1 if any is bad, and 2 if the campaign could not run.
  *
- * @template {import('./options.mjs').CampaignOptions} Options
+ * @template {import('./options.ts').CampaignOptions} Options
  * @param {object} campaign
  * @param {string} campaign.name of the npm script
  * @param {string} campaign.usage
  * @param {(args: string[]) => Options} campaign.readOptions
- * @param {(options: Options, cleanup: Cleanup, said: (line: string) => void) => Promise<import('./figures.mjs').Figure[]>} campaign.run
+ * @param {(options: Options, cleanup: Cleanup, said: (line: string) => void) => Promise<import('./figures.ts').Figure[]>} campaign.run
  */
 export async function runCommand({ name, usage, readOptions, run }) {
   const cleanup = new Cleanup();

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { planOf } from './plan.mjs';
+import { planOf } from './plan.ts';
 
 /**
- * Injects one fault. The next fault waits for the returned promise. `pick` and `share` range from 0 to 1; see plan.mjs.
+ * Injects one fault. The next fault waits for the returned promise. `pick` and `share` range from 0 to 1; see plan.ts.
  *
  * @typedef {(pick: number, share: number) => Promise<void>} Fault
  */
@@ -13,7 +13,7 @@ import { planOf } from './plan.mjs';
  * @param {Record<string, Fault>} faults
  * @param {object} how
  * @param {number} how.seed
- * @param {import('./plan.mjs').Pauses} [how.pauses]
+ * @param {import('./plan.ts').Pauses} [how.pauses]
  * @param {() => Promise<void>} [how.ready] awaited before each fault
  * @param {(elapsedMs: number, count: number) => boolean} how.isOver
  * @param {(line: string) => void} how.said

@@ -1,6 +1,6 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { until } from '../until.mjs';
+import { until } from '../until.ts';
 
 /** The errors with which a running Redis may reject a write. */
 export const REFUSALS = /** @type {const} */ (['OOM', 'MISCONF', 'NOREPLICAS', 'READONLY']);

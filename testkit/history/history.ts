@@ -1,5 +1,5 @@
 /**
- * @typedef {import('./critical-section.mjs').HoldRecord} HoldRecord
+ * @typedef {import('./critical-section.ts').HoldRecord} HoldRecord
  *
  * @typedef {object} Violation
  * @property {'overlap' | 'order' | 'lost update'} kind
@@ -10,7 +10,7 @@
  * Builds the holds of a process from its events. If the process was killed in a critical section, that hold ends at
  * `killedAt` at the latest.
  *
- * @param {readonly { readonly event: string }[]} said the events that `worker.mjs` printed
+ * @param {readonly { readonly event: string }[]} said the events that `worker.ts` printed
  * @param {number} [killedAt]
  * @returns {HoldRecord[]}
  */

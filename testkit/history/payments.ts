@@ -1,5 +1,5 @@
 /**
- * @typedef {import('./critical-section.mjs').HoldRecord} HoldRecord
+ * @typedef {import('./critical-section.ts').HoldRecord} HoldRecord
  * @typedef {{ key: string, at: number, result: { key: string, ranAt: number } }} Paid a call that got its result
  * @typedef {{ from: number, until: number }} Span in ms on the clock of the holds
  */

@@ -7,10 +7,10 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { randomOf } from '../campaign/plan.mjs';
-import { clock, CriticalSection } from './critical-section.mjs';
-import { FencedCounter } from './fenced-counter.mjs';
-import { PAYMENT_KEEP_MS } from './payments.mjs';
+import { randomOf } from '../campaign/plan.ts';
+import { clock, CriticalSection } from './critical-section.ts';
+import { FencedCounter } from './fenced-counter.ts';
+import { PAYMENT_KEEP_MS } from './payments.ts';
 
 const {
   name,

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort } from '../servers/free-port.mjs';
-import { Lane } from './lane.mjs';
+import { freePort } from '../servers/free-port.ts';
+import { Lane } from './lane.ts';
 
 /**
  * @typedef {import('node:net').Socket} Socket
@@ -45,7 +45,7 @@ export class Network {
   isPrecise = false;
 
   /**
-   * Called for each new connection. Returns a function that rewrites its commands; see `service-profiles.mjs`.
+   * Called for each new connection. Returns a function that rewrites its commands; see `service-profiles.ts`.
    *
    * @type {() => (chunk: Buffer) => Buffer}
    */

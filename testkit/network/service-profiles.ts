@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import slotOf from 'cluster-key-slot';
-import { Network } from './network.mjs';
+import { Network } from './network.ts';
 
 /**
  * The rules of a hosted service, as its documentation or its users describe them.

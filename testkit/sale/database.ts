@@ -1,5 +1,5 @@
 import { createPool } from 'mysql2/promise';
-import { queryServer } from '../servers/given-servers.mjs';
+import { queryServer } from '../servers/given-servers.ts';
 
 /** @typedef {Awaited<ReturnType<typeof createDatabase>>} Database */
 
@@ -8,7 +8,7 @@ import { queryServer } from '../servers/given-servers.mjs';
  *
  * @param {string} serverUrl
  * @param {string} name
- * @param {import('../cleanup.mjs').Cleanup} cleanup
+ * @param {import('../cleanup.ts').Cleanup} cleanup
  */
 export async function createDatabase(serverUrl, name, cleanup) {
   const url = new URL(`/${name}`, serverUrl).href;

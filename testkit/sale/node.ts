@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { ServerProcess, startServer } from '../servers/server-process.mjs';
+import { ServerProcess, startServer } from '../servers/server-process.ts';
 
 const app = fileURLToPath(new URL('../../apps/flash-sale/dist/main.js', import.meta.url));
 

@@ -1,8 +1,8 @@
-import { startNode } from './node.mjs';
+import { startNode } from './node.ts';
 
 /** Several nodes of the app. There is no load balancer: the caller picks a node. */
 export class Nodes {
-  /** @param {import('./node.mjs').SaleNode[]} all each of them may be killed, paused, and started again */
+  /** @param {import('./node.ts').SaleNode[]} all each of them may be killed, paused, and started again */
   constructor(all) {
     this.all = all;
   }
@@ -12,7 +12,7 @@ export class Nodes {
    *
    * @param {number} count
    * @param {NodeJS.ProcessEnv} env added to `process.env`
-   * @param {import('../cleanup.mjs').Cleanup} cleanup
+   * @param {import('../cleanup.ts').Cleanup} cleanup
    */
   static async start(count, env, cleanup) {
     const starting = Array.from({ length: count }, async (_, index) => {

@@ -12,10 +12,10 @@ export {
   findTwemproxy,
   findValkeyServer,
 } from './find-binary.mjs';
-export { freePort } from './free-port.mjs';
-export { KvrocksServer, startKvrocks } from './kvrocks-server.mjs';
-export { MariadbServer, startMariadb } from './mariadb-server.mjs';
-export { PostgresServer, startPostgres } from './postgres-server.mjs';
-export { PrometheusServer, startPrometheus } from './prometheus-server.mjs';
-export { RedisServer, startRedis } from './redis-server.mjs';
-export { startTwemproxy, TwemproxyServer } from './twemproxy-server.mjs';
+export { freePort } from './free-port.ts';
+export { KvrocksServer, startKvrocks } from './kvrocks-server.ts';
+export { MariadbServer, startMariadb } from './mariadb-server.ts';
+export { PostgresServer, startPostgres } from './postgres-server.ts';
+export { PrometheusServer, startPrometheus } from './prometheus-server.ts';
+export { RedisServer, startRedis } from './redis-server.ts';
+export { startTwemproxy, TwemproxyServer } from './twemproxy-server.ts';

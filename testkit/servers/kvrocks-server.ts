@@ -1,5 +1,5 @@
 import { findKvrocks } from './find-binary.mjs';
-import { ServerProcess, startServer } from './server-process.mjs';
+import { ServerProcess, startServer } from './server-process.ts';
 
 /** A private Apache Kvrocks. */
 export class KvrocksServer extends ServerProcess {

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findMariadb } from './find-binary.mjs';
 import { run } from '../run.mjs';
-import { ServerProcess, startServer, userArgs } from './server-process.mjs';
+import { ServerProcess, startServer, userArgs } from './server-process.ts';
 
 const database = 'flash_sale';
 

@@ -1,6 +1,6 @@
-import { mongodb } from '../orms/index.mjs';
+import { mongodb } from '../orms/index.ts';
 import { findMongodb } from './find-binary.mjs';
-import { readyWithinMs, ServerProcess, startServer } from './server-process.mjs';
+import { readyWithinMs, ServerProcess, startServer } from './server-process.ts';
 
 /** A private MongoDB: a replica set of one, because transactions need that. */
 export class MongodbServer extends ServerProcess {

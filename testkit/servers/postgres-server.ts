@@ -3,7 +3,7 @@ import { chown } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findPostgres } from './find-binary.mjs';
 import { run } from '../run.mjs';
-import { ServerProcess, startServer } from './server-process.mjs';
+import { ServerProcess, startServer } from './server-process.ts';
 
 /** PostgreSQL refuses to run as root, so it runs as `nobody` then. */
 const uid = process.getuid?.() === 0 ? 65_534 : undefined;

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findPrometheus } from './find-binary.mjs';
-import { ServerProcess, startServer } from './server-process.mjs';
+import { ServerProcess, startServer } from './server-process.ts';
 
 /**
  * @typedef {object} PrometheusOptions

@@ -1,6 +1,6 @@
-import { clockOffsetEnv, forgetSharedClock } from './clock-offset.mjs';
+import { clockOffsetEnv, forgetSharedClock } from './clock-offset.ts';
 import { findRedisServer } from './find-binary.mjs';
-import { ServerProcess, startServer } from './server-process.mjs';
+import { ServerProcess, startServer } from './server-process.ts';
 
 /** A private Redis (or Valkey) without persistence. */
 export class RedisServer extends ServerProcess {

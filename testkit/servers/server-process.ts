@@ -1,9 +1,9 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Child } from '../child.mjs';
-import { freePort } from './free-port.mjs';
-import { Janitor } from '../janitor.mjs';
+import { Child } from '../child.ts';
+import { freePort } from './free-port.ts';
+import { Janitor } from '../janitor.ts';
 
 /** A very busy machine can take more than 30 s. A process that exits is noticed at once. */
 export const readyWithinMs = 120_000;

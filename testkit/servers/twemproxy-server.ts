@@ -2,9 +2,9 @@ import { writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { findTwemproxy } from './find-binary.mjs';
-import { freePort } from './free-port.mjs';
-import { ServerProcess, startServer } from './server-process.mjs';
-import { until } from '../until.mjs';
+import { freePort } from './free-port.ts';
+import { ServerProcess, startServer } from './server-process.ts';
+import { until } from '../until.ts';
 
 /** @typedef {{ redisPort: number, password?: string }} TwemproxyOptions */
 

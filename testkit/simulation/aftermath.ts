@@ -1,9 +1,9 @@
-import { clientOf, holdersOn, shareOn, waitersOn } from './key-state.mjs';
-import { KnownLimits } from './known-limits.mjs';
+import { clientOf, holdersOn, shareOn, waitersOn } from './key-state.ts';
+import { KnownLimits } from './known-limits.ts';
 
 /**
- * @typedef {import('./world/world.mjs').Node} Node
- * @typedef {import('./redis/server.mjs').RedisServer} Server
+ * @typedef {import('./world/world.ts').Node} Node
+ * @typedef {import('./redis/server.ts').RedisServer} Server
  */
 
 /** What a fault may leave behind, and for how long, according to docs/guarantees.md. */
@@ -15,7 +15,7 @@ export class Aftermath {
   /** For each process that has closed its client, the servers that it couldn't use then, by index. @type {Map<Node, boolean[]>} */
   #cutOff = new Map();
 
-  /** @param {import('./world/world.mjs').World} world */
+  /** @param {import('./world/world.ts').World} world */
   constructor(world) {
     this.world = world;
     this.limits = new KnownLimits(world);

@@ -1,12 +1,12 @@
-import { OPERATIONS } from './operations.mjs';
-import { ALONE, describe, handleLeasedAt, isStillOurs, Violation } from './ledger.mjs';
-import { EVENT } from './events.mjs';
+import { OPERATIONS } from './operations.ts';
+import { ALONE, describe, handleLeasedAt, isStillOurs, Violation } from './ledger.ts';
+import { EVENT } from './events.ts';
 
 /**
- * @typedef {import('./world/world.mjs').World} World
- * @typedef {import('./world/world.mjs').Node} Node
+ * @typedef {import('./world/world.ts').World} World
+ * @typedef {import('./world/world.ts').Node} Node
  * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
- * @typedef {Pick<import('./ledger.mjs').Section, 'permits' | 'limit' | 'isEntered'>} Share
+ * @typedef {Pick<import('./ledger.ts').Section, 'permits' | 'limit' | 'isEntered'>} Share
  */
 
 /** How long callers wait, in ms. */

@@ -1,12 +1,12 @@
-import { RedisServer } from './redis/server.mjs';
-import { tamper } from './tampering.mjs';
-import { PHASE } from './world/scheduler.mjs';
-import { EVENT } from './events.mjs';
+import { RedisServer } from './redis/server.ts';
+import { tamper } from './tampering.ts';
+import { PHASE } from './world/scheduler.ts';
+import { EVENT } from './events.ts';
 
 /**
- * @typedef {import('./world/world.mjs').World} World
- * @typedef {import('./world/world.mjs').Node} Node
- * @typedef {import('./plan.mjs').Fault} Fault
+ * @typedef {import('./world/world.ts').World} World
+ * @typedef {import('./world/world.ts').Node} Node
+ * @typedef {import('./plan.ts').Fault} Fault
  * @typedef {(world: World, fault: Fault) => string} Inject injects a fault and returns its description
  */
 

@@ -1,8 +1,8 @@
-import { Aftermath } from './aftermath.mjs';
-import { KEY } from './key-state.mjs';
-import { ALONE, Violation } from './ledger.mjs';
-import { PHASE } from './world/scheduler.mjs';
-import { coreOf } from './core-of.mjs';
+import { Aftermath } from './aftermath.ts';
+import { KEY } from './key-state.ts';
+import { ALONE, Violation } from './ledger.ts';
+import { PHASE } from './world/scheduler.ts';
+import { coreOf } from './core-of.ts';
 
 /**
  * @typedef {import('../../libs/redis-lock/src/engine/lock-engine.js').LockEngine} LockEngine
@@ -44,13 +44,13 @@ export class FreeKeyRule {
   /** Since when each key has had room for its waiters, without admitting one. @type {Map<string, number>} */
   #freeSince = new Map();
 
-  /** @param {import('./world/world.mjs').World} world */
+  /** @param {import('./world/world.ts').World} world */
   constructor(world) {
     this.world = world;
     this.aftermath = new Aftermath(world);
   }
 
-  /** @param {import('./world/world.mjs').Node} node */
+  /** @param {import('./world/world.ts').Node} node */
   watch(node) {
     if (!this.#applies) return;
     const { engine } = coreOf(node.client);

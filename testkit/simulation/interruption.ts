@@ -1,8 +1,8 @@
-import { ALONE, Violation } from './ledger.mjs';
-import { EVENT } from './events.mjs';
+import { ALONE, Violation } from './ledger.ts';
+import { EVENT } from './events.ts';
 
 /**
- * @typedef {import('./callers.mjs').Caller} Caller
+ * @typedef {import('./callers.ts').Caller} Caller
  * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
  */
 
@@ -15,7 +15,7 @@ const INTERRUPTION_MS = 3_500;
  * Blocks or cuts off a holder, and checks that it keeps its lock. Only for plans with no other faults.
  *
  * @param {Caller} caller
- * @param {import('./operations.mjs').Request} request
+ * @param {import('./operations.ts').Request} request
  */
 export async function survive(caller, { key, options: { wait } }) {
   const { world, name, client, random } = caller;

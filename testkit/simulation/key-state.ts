@@ -1,5 +1,5 @@
 /**
- * @typedef {import('./redis/server.mjs').RedisServer} Server
+ * @typedef {import('./redis/server.ts').RedisServer} Server
  *
  * @typedef {object} Holder
  * @property {string} member

@@ -1,9 +1,9 @@
-import { LONGEST } from './faults.mjs';
-import { clientOf, deafWaitersOn, holdersOn, waitersOn } from './key-state.mjs';
-import { TIMEOUT_MS } from './recovery-rules.mjs';
+import { LONGEST } from './faults.ts';
+import { clientOf, deafWaitersOn, holdersOn, waitersOn } from './key-state.ts';
+import { TIMEOUT_MS } from './recovery-rules.ts';
 
 /**
- * @typedef {import('./redis/server.mjs').RedisServer} Server
+ * @typedef {import('./redis/server.ts').RedisServer} Server
  *
  * @typedef {object} LostGrant
  * @property {string} member
@@ -30,7 +30,7 @@ export class KnownLimits {
   #releasedTokens = new Map();
   /** The members whose release has overtaken the write of its token, by `idOf`. @type {Set<string>} */
   #overtaken = new Set();
-  /** The processes that have yet to resend a release with its script, by `idOf`. @type {Map<string, import('./world/machine.mjs').Machine>} */
+  /** The processes that have yet to resend a release with its script, by `idOf`. @type {Map<string, import('./world/machine.ts').Machine>} */
   #resending = new Map();
   /** When the lease that a stale attempt asked for ends, in ms of the server's clock. @type {Map<string, number>} */
   #staleUntil = new Map();
@@ -43,7 +43,7 @@ export class KnownLimits {
   /** When the latest of them ends in ms of true time, by `idOf`. @type {Map<string, number>} */
   #trueEnds = new Map();
 
-  /** @param {import('./world/world.mjs').World} world */
+  /** @param {import('./world/world.ts').World} world */
   constructor(world) {
     this.world = world;
   }
@@ -61,9 +61,9 @@ export class KnownLimits {
   /**
    * A script is about to run.
    *
-   * @param {import('./world/network.mjs').Line} line
+   * @param {import('./world/network.ts').Line} line
    * @param {string} script
-   * @param {import('./world/network.mjs').Command} command
+   * @param {import('./world/network.ts').Command} command
    */
   see({ isOpen, server, machine, clockLagMs }, script, { name: verb, args, sentAt }) {
     const { plan, scheduler, library } = this.world;
@@ -116,7 +116,7 @@ export class KnownLimits {
     for (const member of waitersOn(next)) if (!waiters.includes(member)) this.#revived.add(member);
   }
 
-  /** Whether a holder may have no caller. @param {Server} server @param {import('./key-state.mjs').Holder} holder */
+  /** Whether a holder may have no caller. @param {Server} server @param {import('./key-state.ts').Holder} holder */
   excusesHolder(server, { member, token, expiresAt }) {
     const lapsedBefore = this.world.scheduler.now - this.world.library.port.GRANT_CONFIRM_MS;
     // A release is resent for one lease, which a clock that was set back outlasts.

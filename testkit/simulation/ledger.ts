@@ -1,5 +1,5 @@
 /**
- * @typedef {import('./world/machine.mjs').Machine} Machine
+ * @typedef {import('./world/machine.ts').Machine} Machine
  *
  * @typedef {object} Section a caller's time in its critical section
  * @property {string} key
@@ -44,7 +44,7 @@ export class Violation extends Error {
 }
 
 /**
- * Checks each step of a run against true time. It applies the rules of `testkit/history/history.mjs`, which checks
+ * Checks each step of a run against true time. It applies the rules of `testkit/history/history.ts`, which checks
  * the histories of real processes.
  */
 export class Ledger {
@@ -62,7 +62,7 @@ export class Ledger {
   /** @type {Map<string, KeyRecord>} */
   #keys = new Map();
 
-  /** @param {import('./world/scheduler.mjs').Scheduler} scheduler @param {(violation: Violation) => void} found */
+  /** @param {import('./world/scheduler.ts').Scheduler} scheduler @param {(violation: Violation) => void} found */
   constructor(scheduler, found) {
     this.scheduler = scheduler;
     this.found = found;

@@ -17,7 +17,7 @@ const built = fileURLToPath(new URL('../../libs/redis-lock/dist/esm', import.met
  * @property {new (options: object) => Required<import('nestjs-redis-lock/store').LockStore>} RedisLockStore
  * @property {typeof import('nestjs-redis-lock/store')} port
  * @property {() => number} leaseNow the memory store's clock
- * @property {import('./world/install.mjs').Time} time
+ * @property {import('./world/install.ts').Time} time
  * @property {Map<string, string>} scripts script names, keyed by Lua source
  */
 

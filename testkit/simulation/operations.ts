@@ -1,12 +1,12 @@
-import { ALONE, ENTERED, handleLeasedAt, isStillOurs, Violation } from './ledger.mjs';
-import { listen } from './aimed/listeners.mjs';
-import { share } from './shared-holds.mjs';
-import { coalesce } from './shared-runs.mjs';
-import { survive } from './interruption.mjs';
-import { EVENT } from './events.mjs';
+import { ALONE, ENTERED, handleLeasedAt, isStillOurs, Violation } from './ledger.ts';
+import { listen } from './aimed/listeners.ts';
+import { share } from './shared-holds.ts';
+import { coalesce } from './shared-runs.ts';
+import { survive } from './interruption.ts';
+import { EVENT } from './events.ts';
 
 /**
- * @typedef {import('./callers.mjs').Caller} Caller
+ * @typedef {import('./callers.ts').Caller} Caller
  * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
  *
  * @typedef {object} Request what a caller asks for
@@ -25,7 +25,7 @@ const ROUND_TRIP_MS = 2;
 /**
  * The operations that callers perform. Each may reject.
  *
- * @type {Record<import('./plan.mjs').Operation, (caller: Caller, request: Request) => Promise<void>>}
+ * @type {Record<import('./plan.ts').Operation, (caller: Caller, request: Request) => Promise<void>>}
  */
 export const OPERATIONS = {
   plain: (caller, { key, options }) => caller.client.run(key, (lock) => caller.criticalSection(lock), options),
@@ -175,7 +175,7 @@ async function holdAtLeast(caller, { key, options }) {
 
 /** Takes part in a leader election for a while. @param {Caller} caller @param {Request} request */
 async function elect({ client, world, name, random, node: { machine } }, { ttl }) {
-  /** @type {import('./ledger.mjs').Section | undefined} */
+  /** @type {import('./ledger.ts').Section | undefined} */
   let term;
   const election = client.elect('leader', {
     ttl,

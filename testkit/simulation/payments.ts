@@ -6,7 +6,7 @@ class Payment {
   mayBeLost = false;
   /** The results that the payment's runs returned. @type {Set<string>} */
   results = new Set();
-  /** Set once its work has ended. @type {import('./recovery-rules.mjs').ReportRerun | undefined} */
+  /** Set once its work has ended. @type {import('./recovery-rules.ts').ReportRerun | undefined} */
   forgotten;
 
   /** @param {string} key */

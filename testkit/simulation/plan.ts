@@ -1,5 +1,5 @@
-import { randomOf } from '../../testkit/campaign/plan.mjs';
-import { REFUSALS } from '../../testkit/campaign/refusals.mjs';
+import { randomOf } from '../campaign/plan.ts';
+import { REFUSALS } from '../campaign/refusals.ts';
 
 export const TOPOLOGIES = /** @type {const} */ (['single', 'redlock', 'memory']);
 
@@ -66,8 +66,8 @@ const CYCLE = 8;
  *
  * @typedef {object} Fault
  * @property {number} at in ms
- * @property {typeof FAULTS[number] | 'deployment' | 'outage' | 'server dies' | 'server refuses' | import('./tampering.mjs').Tampering} kind
- * @property {import('../../testkit/campaign/refusals.mjs').Refusal} [refusal] the error that a refusing server replies with
+ * @property {typeof FAULTS[number] | 'deployment' | 'outage' | 'server dies' | 'server refuses' | import('./tampering.ts').Tampering} kind
+ * @property {import('../campaign/refusals.ts').Refusal} [refusal] the error that a refusing server replies with
  * @property {number} pick selects the target, from 0 to 1
  * @property {number} share the fraction of the fault's maximum duration, from 0 to 1
  *
@@ -87,11 +87,11 @@ const CYCLE = 8;
  * @property {number} clockError how wrong the clocks are, from 0 to 1
  * @property {number} aheadMs how far the fencing counter is ahead of the servers' clocks, as after a failover
  * @property {Fault[]} faults
- * @property {import('./tasks/plan.mjs').TaskPlan} [task]
- * @property {import('./tasks/plan.mjs').RedlockTaskPlan} [redlockTask]
- * @property {import('./tasks/deployment-plan.mjs').DeploymentPlan} [deployments]
- * @property {import('./mixed/plan.mjs').MixedPlan} [mixed]
- * @property {import('./aimed/plan.mjs').AimedPlan} [aimed]
+ * @property {import('./tasks/plan.ts').TaskPlan} [task]
+ * @property {import('./tasks/plan.ts').RedlockTaskPlan} [redlockTask]
+ * @property {import('./tasks/deployment-plan.ts').DeploymentPlan} [deployments]
+ * @property {import('./mixed/plan.ts').MixedPlan} [mixed]
+ * @property {import('./aimed/plan.ts').AimedPlan} [aimed]
  */
 
 /**

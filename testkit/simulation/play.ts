@@ -1,13 +1,13 @@
-import { FENCE } from './key-state.mjs';
-import { World } from './world/world.mjs';
-import { AimedWorld } from './aimed/aimed-world.mjs';
-import { heal, inject } from './faults.mjs';
-import { describe, Violation } from './ledger.mjs';
-import { MixedWorld } from './mixed/mixed-world.mjs';
-import { DeploymentWorld } from './tasks/deployment-world.mjs';
-import { RedlockTaskWorld } from './tasks/redlock-world.mjs';
-import { TaskWorld } from './tasks/task-world.mjs';
-import { tamperedKey } from './tampering.mjs';
+import { FENCE } from './key-state.ts';
+import { World } from './world/world.ts';
+import { AimedWorld } from './aimed/aimed-world.ts';
+import { heal, inject } from './faults.ts';
+import { describe, Violation } from './ledger.ts';
+import { MixedWorld } from './mixed/mixed-world.ts';
+import { DeploymentWorld } from './tasks/deployment-world.ts';
+import { RedlockTaskWorld } from './tasks/redlock-world.ts';
+import { TaskWorld } from './tasks/task-world.ts';
+import { tamperedKey } from './tampering.ts';
 
 /** How long callers may take to finish after the faults end, in ms. It exceeds the longest wait. */
 const FINISH_MS = 60_000;
@@ -23,7 +23,7 @@ const RECORDS = /^lock:{(payment \d+}:answer|scheduler(-settings)?:[^}]+}:answer
 
 /**
  * @typedef {object} Outcome
- * @property {import('./ledger.mjs').Violation[]} violations
+ * @property {import('./ledger.ts').Violation[]} violations
  * @property {number} acquired
  * @property {string[]} ticks the result of each tick, if the plan has a scheduled task
  * @property {number} digest of the history
@@ -33,8 +33,8 @@ const RECORDS = /^lock:{(payment \d+}:answer|scheduler(-settings)?:[^}]+}:answer
 /**
  * Plays a plan from the beginning to the end.
  *
- * @param {import('./library.mjs').Library} library
- * @param {import('./plan.mjs').Plan} plan
+ * @param {import('./library.ts').Library} library
+ * @param {import('./plan.ts').Plan} plan
  * @param {boolean} [records] whether to record a trace
  * @returns {Promise<Outcome>}
  */
@@ -63,7 +63,7 @@ export async function play(library, plan, records) {
   return { violations, ticks, acquired: ledger.acquired, digest: world.digest, trace: world.trace?.lines ?? [] };
 }
 
-/** @param {import('./plan.mjs').Plan} plan @returns {typeof World} */
+/** @param {import('./plan.ts').Plan} plan @returns {typeof World} */
 function worldOf({ deployments, task, redlockTask, mixed, aimed }) {
   if (deployments) return DeploymentWorld;
   if (task) return TaskWorld;

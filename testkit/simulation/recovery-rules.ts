@@ -1,8 +1,8 @@
-import { isStillOurs, remainingMsOf, Violation } from './ledger.mjs';
-import { PHASE } from './world/scheduler.mjs';
+import { isStillOurs, remainingMsOf, Violation } from './ledger.ts';
+import { PHASE } from './world/scheduler.ts';
 
 /**
- * @typedef {import('./world/machine.mjs').Machine} Machine
+ * @typedef {import('./world/machine.ts').Machine} Machine
  * @typedef {{ isSettled: boolean }} Call
  * @typedef {(what: string) => void} ReportRerun to call when finished work runs again or is reported as abandoned
  */
@@ -32,7 +32,7 @@ export class RecoveryRules {
   /** The processes that have received the current refusal. @type {Set<Machine>} */
   #refused = new Set();
 
-  /** @param {import('./world/world.mjs').World} world */
+  /** @param {import('./world/world.ts').World} world */
   constructor(world) {
     this.world = world;
   }
@@ -78,7 +78,7 @@ export class RecoveryRules {
     };
   }
 
-  /** Called when a process receives a reply. @param {import('./world/network.mjs').Line} line @param {unknown} reply */
+  /** Called when a process receives a reply. @param {import('./world/network.ts').Line} line @param {unknown} reply */
   received({ machine, server }, reply) {
     const { refusal } = server;
     if (!refusal || this.#refused.has(machine) || !String(reply).includes(`${refusal} `)) return;

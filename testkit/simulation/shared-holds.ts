@@ -1,9 +1,9 @@
-import { ALONE, ENTERED, Violation } from './ledger.mjs';
-import { EVENT } from './events.mjs';
-import { shutDown } from './faults.mjs';
+import { ALONE, ENTERED, Violation } from './ledger.ts';
+import { EVENT } from './events.ts';
+import { shutDown } from './faults.ts';
 
 /**
- * @typedef {import('./callers.mjs').Caller} Caller
+ * @typedef {import('./callers.ts').Caller} Caller
  * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
  *
  * @typedef {object} Entry a caller's entry into a shared hold; times are in its `steps`
@@ -20,7 +20,7 @@ import { shutDown } from './faults.mjs';
  * Acquires a lock and lets other processes join it.
  *
  * @param {Caller} caller
- * @param {import('./operations.mjs').Request} request
+ * @param {import('./operations.ts').Request} request
  */
 export async function share(caller, { key, ttl, options }) {
   await enter(caller, { ttl, entries: [], steps: 0 }, caller.client.acquire(key, options));

@@ -1,5 +1,5 @@
-import { ALONE, Violation } from './ledger.mjs';
-import { EVENT } from './events.mjs';
+import { ALONE, Violation } from './ledger.ts';
+import { EVENT } from './events.ts';
 
 /** Thrown by a run that ends some time after losing its lock. */
 class EndedLate extends Error {}
@@ -8,8 +8,8 @@ class EndedLate extends Error {}
  * Shares a run with other callers in the same process. If the run outlasts its lock, the callers that joined it must
  * not wait for it to end.
  *
- * @param {import('./callers.mjs').Caller} caller
- * @param {import('./operations.mjs').Request} request
+ * @param {import('./callers.ts').Caller} caller
+ * @param {import('./operations.ts').Request} request
  */
 export async function coalesce(caller, { key, options }) {
   const { world, name } = caller;

@@ -1,8 +1,8 @@
-import { play } from './play.mjs';
+import { play } from './play.ts';
 
 /**
- * @typedef {import('./plan.mjs').Plan} Plan
- * @typedef {import('./library.mjs').Library} Library
+ * @typedef {import('./plan.ts').Plan} Plan
+ * @typedef {import('./library.ts').Library} Library
  */
 
 /** How many seeds to try on a smaller plan before it counts as passing. */
@@ -64,7 +64,7 @@ function* smallerThan(plan) {
   if (aheadMs > 0) yield { ...plan, aheadMs: 0 };
 }
 
-/** Yields half of the volleys, and once they're few, all faults but one. @param {import('./aimed/plan.mjs').Volley[]} volleys */
+/** Yields half of the volleys, and once they're few, all faults but one. @param {import('./aimed/plan.ts').Volley[]} volleys */
 function* fewer(volleys) {
   if (volleys.length > 1) yield* [volleys.slice(0, volleys.length >> 1), volleys.slice(volleys.length >> 1)];
   if (volleys.length > 3) return;

@@ -1,7 +1,7 @@
-import { FENCE } from './key-state.mjs';
+import { FENCE } from './key-state.ts';
 
 /**
- * @typedef {import('./world/world.mjs').World} World
+ * @typedef {import('./world/world.ts').World} World
  * @typedef {'lock is deleted' | 'lock expires' | 'queue is deleted'} Tampering
  */
 
@@ -9,7 +9,7 @@ import { FENCE } from './key-state.mjs';
  * Changes a key's data directly, as an operator or eviction can. Only the locks that this key has now may be lost.
  *
  * @param {World} world
- * @param {import('./plan.mjs').Fault} fault
+ * @param {import('./plan.ts').Fault} fault
  */
 export function tamper(world, { kind, pick }) {
   const { plan, scheduler, home, servers } = world;
@@ -20,14 +20,14 @@ export function tamper(world, { kind, pick }) {
   return `"${key}": its ${kind}`;
 }
 
-/** @param {import('./plan.mjs').Plan} plan @param {number} pick */
+/** @param {import('./plan.ts').Plan} plan @param {number} pick */
 export function tamperedKey({ mixed }, pick) {
   return mixed?.keys[Math.floor(pick * mixed.keys.length)] ?? 'a';
 }
 
 /**
  * @param {World} world
- * @param {import('./redis/server.mjs').RedisServer} server
+ * @param {import('./redis/server.ts').RedisServer} server
  * @param {string} key
  * @param {Tampering} kind
  */

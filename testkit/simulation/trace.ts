@@ -14,7 +14,7 @@ export class Trace {
   #names = new Map();
 
   /**
-   * @param {import('./world/scheduler.mjs').Scheduler} scheduler
+   * @param {import('./world/scheduler.ts').Scheduler} scheduler
    * @param {Map<string, string>} scripts script names, keyed by Lua source
    */
   constructor(scheduler, scripts) {
@@ -31,9 +31,9 @@ export class Trace {
   /**
    * Logs a command and the server's reply.
    *
-   * @param {import('./world/network.mjs').Line} line
+   * @param {import('./world/network.ts').Line} line
    * @param {string} name
-   * @param {readonly import('./redis/server.mjs').Arg[]} args
+   * @param {readonly import('./redis/server.ts').Arg[]} args
    * @param {unknown} answer
    */
   answered({ machine, server }, name, args, answer) {

@@ -1,6 +1,6 @@
 import { Redis } from 'ioredis';
 
-/** @typedef {import('../servers/server-process.mjs').ServerProcess} ServerProcess */
+/** @typedef {import('../servers/server-process.ts').ServerProcess} ServerProcess */
 
 /**
  * Sends one command over a new connection. Tests stop and restart servers, and a reconnecting client would block until

@@ -1,6 +1,6 @@
-import { ask } from './ask.mjs';
+import { ask } from './ask.ts';
 
-/** @typedef {import('../servers/server-process.mjs').ServerProcess} ServerProcess */
+/** @typedef {import('../servers/server-process.ts').ServerProcess} ServerProcess */
 
 /**
  * @typedef {object} Member a node, as listed by CLUSTER NODES

@@ -1,11 +1,11 @@
-import { startRedis } from '../servers/redis-server.mjs';
-import { until } from '../until.mjs';
-import { ask, isInSync } from './ask.mjs';
-import { idOf, owns, selfViews, viewOf } from './cluster-view.mjs';
-import { allSee, formCluster } from './form-cluster.mjs';
-import { diskless, stopAll, together } from './nodes.mjs';
+import { startRedis } from '../servers/redis-server.ts';
+import { until } from '../until.ts';
+import { ask, isInSync } from './ask.ts';
+import { idOf, owns, selfViews, viewOf } from './cluster-view.ts';
+import { allSee, formCluster } from './form-cluster.ts';
+import { diskless, stopAll, together } from './nodes.ts';
 
-/** @typedef {import('../servers/redis-server.mjs').RedisServer} RedisServer */
+/** @typedef {import('../servers/redis-server.ts').RedisServer} RedisServer */
 
 /** Redis gives up a manual failover after 5 s without a word, as when a master has voted a moment ago. */
 const FAILOVER_MS = 6_000;
@@ -135,7 +135,7 @@ export class Cluster {
 /**
  * Starts a server in cluster mode, without joining it to a cluster.
  *
- * @param {Omit<import('../servers/redis-server.mjs').StartRedisOptions, 'port'>} [options]
+ * @param {Omit<import('../servers/redis-server.ts').StartRedisOptions, 'port'>} [options]
  */
 export function startClusterNode({ args = [], ...options } = {}) {
   // A master that loses its last slot remains a master.

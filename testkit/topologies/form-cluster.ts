@@ -1,14 +1,14 @@
-import { until } from '../until.mjs';
-import { all, ask, askPatiently, isInSync } from './ask.mjs';
-import { idOf, viewOf } from './cluster-view.mjs';
+import { until } from '../until.ts';
+import { all, ask, askPatiently, isInSync } from './ask.ts';
+import { idOf, viewOf } from './cluster-view.ts';
 
-/** @typedef {import('../servers/server-process.mjs').ServerProcess} ServerProcess */
+/** @typedef {import('../servers/server-process.ts').ServerProcess} ServerProcess */
 
 export const slotCount = 16_384;
 
 /**
  * @param {ServerProcess[]} nodes
- * @param {(members: import('./cluster-view.mjs').Member[]) => boolean} condition
+ * @param {(members: import('./cluster-view.ts').Member[]) => boolean} condition
  */
 export function allSee(nodes, condition) {
   return all(nodes, async (node) => condition(await viewOf(node)));

@@ -1,4 +1,4 @@
 // Groups of private servers, for tests.
-export { Cluster, startCluster, startClusterNode } from './cluster.mjs';
-export { startNodes } from './nodes.mjs';
-export { startSentinelGroup } from './sentinel.mjs';
+export { Cluster, startCluster, startClusterNode } from './cluster.ts';
+export { startNodes } from './nodes.ts';
+export { startSentinelGroup } from './sentinel.ts';

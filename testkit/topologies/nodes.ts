@@ -1,6 +1,6 @@
-import { startRedis } from '../servers/redis-server.mjs';
+import { startRedis } from '../servers/redis-server.ts';
 
-/** @typedef {import('../servers/server-process.mjs').ServerProcess} ServerProcess */
+/** @typedef {import('../servers/server-process.ts').ServerProcess} ServerProcess */
 
 /** Arguments that make replicas start syncing without a delay. */
 export const diskless = ['--repl-diskless-sync', 'yes', '--repl-diskless-sync-delay', '0'];
@@ -28,7 +28,7 @@ export async function stopAll(servers) {
  * Starts independent servers.
  *
  * @param {number} count
- * @param {Omit<import('../servers/redis-server.mjs').StartRedisOptions, 'port'>} [options]
+ * @param {Omit<import('../servers/redis-server.ts').StartRedisOptions, 'port'>} [options]
  */
 export function startNodes(count, options = {}) {
   return together(Array.from({ length: count }, () => startRedis(options)));

@@ -1,13 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { findRedisServer } from '../servers/find-binary.mjs';
-import { startRedis } from '../servers/redis-server.mjs';
-import { ServerProcess, startServer } from '../servers/server-process.mjs';
-import { until } from '../until.mjs';
-import { all, ask, askPatiently, isInSync } from './ask.mjs';
-import { diskless, stopAll, together } from './nodes.mjs';
+import { startRedis } from '../servers/redis-server.ts';
+import { ServerProcess, startServer } from '../servers/server-process.ts';
+import { until } from '../until.ts';
+import { all, ask, askPatiently, isInSync } from './ask.ts';
+import { diskless, stopAll, together } from './nodes.ts';
 
-/** @typedef {import('../servers/redis-server.mjs').RedisServer} RedisServer */
+/** @typedef {import('../servers/redis-server.ts').RedisServer} RedisServer */
 
 const name = 'locks';
 

@@ -1,4 +1,4 @@
-// Runs the app of test/nest/guest under a tracer, and writes its spans and warnings to a file.
+// Runs the app of test/nest/without-locks under a tracer, and writes its spans and warnings to a file.
 // Usage: traced.cjs <otel|sentry> <with|without> <file>
 /* oxlint-disable typescript/no-unsafe-assignment, typescript/no-unsafe-member-access, typescript/no-unsafe-call, typescript/no-unsafe-return, typescript/no-unsafe-argument -- only the row installs the tracers, so they have no types here */
 const { writeFileSync } = require('node:fs');

@@ -1,6 +1,6 @@
 // Loaded before the app. Adds a race to the gate, which now reads first and writes a moment later.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { moduleOfApp } from './app.mjs';
+import { moduleOfApp } from './app.ts';
 
 const { Gate } = await moduleOfApp('queued/gate.js');
 

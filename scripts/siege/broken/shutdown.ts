@@ -2,7 +2,7 @@
 // accept work.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockService } from 'nestjs-redis-lock';
-import { moduleOfApp } from './app.mjs';
+import { moduleOfApp } from './app.ts';
 
 const { OrderWorker } = await moduleOfApp('queued/order.worker.js');
 const stop = OrderWorker.prototype.onModuleDestroy;

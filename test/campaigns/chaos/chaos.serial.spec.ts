@@ -1,15 +1,15 @@
 import { describe, expect, test } from '@jest/globals';
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { figuresOf } from '../../../scripts/chaos/report.mjs';
-import { run } from '../../../scripts/chaos/run.mjs';
-import { isGood } from '../../../testkit/campaign/figures.mjs';
-import { Cleanup } from '../../../testkit/cleanup.mjs';
+import { figuresOf } from '../../../scripts/chaos/report.ts';
+import { run } from '../../../scripts/chaos/run.ts';
+import { isGood } from '../../../testkit/campaign/figures.ts';
+import { Cleanup } from '../../../testkit/cleanup.ts';
 import { testMutant } from '../history/test-mutant.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { CAMPAIGN_SEED } from '../../support/seed.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { CAMPAIGN_SEED } from '../../support/assertions/seed.js';
 
-const SCRIPT = fileURLToPath(new URL('../../../scripts/chaos/index.mjs', import.meta.url));
+const SCRIPT = fileURLToPath(new URL('../../../scripts/chaos/index.ts', import.meta.url));
 
 /** Runs the program as `npm run chaos` does. */
 async function chaos(...args: string[]): Promise<{ code: number; out: string; err: string }> {

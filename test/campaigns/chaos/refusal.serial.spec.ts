@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { refuseDuringWork } from '../../../scripts/chaos/refusal.mjs';
-import { start } from '../../../scripts/chaos/topologies.mjs';
-import { REFUSALS, type Refusal } from '../../../testkit/campaign/refusals.mjs';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { refuseDuringWork } from '../../../scripts/chaos/refusal.ts';
+import { start } from '../../../scripts/chaos/topologies.ts';
+import { REFUSALS, type Refusal } from '../../../testkit/campaign/refusals.ts';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 import { testMutant } from '../history/test-mutant.js';
 import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
 

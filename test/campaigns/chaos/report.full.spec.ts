@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { figuresOf, type Run } from '../../../scripts/chaos/report.mjs';
-import { isGood, textOf, type Figure } from '../../../testkit/campaign/figures.mjs';
-import type { HoldRecord } from '../../../testkit/history/critical-section.mjs';
+import { figuresOf, type Run } from '../../../scripts/chaos/report.ts';
+import { isGood, textOf, type Figure } from '../../../testkit/campaign/figures.ts';
+import type { HoldRecord } from '../../../testkit/history/critical-section.ts';
 
 /** Holds of one key that follow one another; each caller requested the lock before the previous one left. */
 function holds(count: number, more: Partial<HoldRecord> = {}): HoldRecord[] {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { planOf, type Step } from '../../../testkit/campaign/plan.mjs';
+import { planOf, type Step } from '../../../testkit/campaign/plan.ts';
 
 const KINDS = ['a', 'b', 'c', 'd', 'e'];
 

@@ -1,11 +1,11 @@
 import type { LockClient, LockClientOptions, LockHandle } from 'nestjs-redis-lock';
 import type { ContenderDeps } from '../../../libs/redis-lock/src/engine/waiting/contender.js';
-import { Network } from '../../../testkit/network/network.mjs';
-import type { LockFixture } from '../../support/lock-fixture.js';
-import { connected } from '../../support/connected.js';
-import { newRedis, uniquePrefix } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
-import { CriticalSection, type HoldRecord } from '../../../testkit/history/critical-section.mjs';
+import { Network } from '../../../testkit/network/network.ts';
+import type { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { connected } from '../../support/time/connected.js';
+import { newRedis, uniquePrefix } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
+import { CriticalSection, type HoldRecord } from '../../../testkit/history/critical-section.ts';
 import type { PatchedCopy } from './patched-copy.js';
 import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Network } from '../../../testkit/network/network.mjs';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import type { Network } from '../../../testkit/network/network.ts';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 import { WorkerPool, type WorkerPoolOptions, type Member, type Outcome } from './worker-pool.js';
-import { COUNTER_CLIENT } from '../../../testkit/history/fenced-counter.mjs';
+import { COUNTER_CLIENT } from '../../../testkit/history/fenced-counter.ts';
 
 /** No violation, and every process that was not killed has ended by itself, without an error. */
 const FLAWLESS: Outcome = { violations: [], failed: [], errors: '' };

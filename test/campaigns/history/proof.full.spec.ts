@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { checkHistory, type Violation } from '../../../testkit/history/history.mjs';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { checkHistory, type Violation } from '../../../testkit/history/history.ts';
 import { PatchedCopy } from './patched-copy.js';
 import { RULES, type Rule } from './rules.js';
 import * as scenarios from './scenarios.js';

@@ -1,5 +1,5 @@
 import type { LockHandle } from 'nestjs-redis-lock';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { KEY, type Actor, type Harness } from './harness.js';
 
 const LONG = { ttl: '1m', wait: '1m' } as const;

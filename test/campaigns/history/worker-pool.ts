@@ -1,12 +1,12 @@
 import type { LockClientOptions } from 'nestjs-redis-lock';
-import { clock, type HoldRecord } from '../../../testkit/history/critical-section.mjs';
-import { FencedCounter } from '../../../testkit/history/fenced-counter.mjs';
-import { checkHistory, holdsOf, type Violation } from '../../../testkit/history/history.mjs';
-import { ChildProcess } from '../../support/child-process.js';
-import { waitFor } from '../../support/wait-for.js';
-import { SEED } from '../../support/seed.js';
+import { clock, type HoldRecord } from '../../../testkit/history/critical-section.ts';
+import { FencedCounter } from '../../../testkit/history/fenced-counter.ts';
+import { checkHistory, holdsOf, type Violation } from '../../../testkit/history/history.ts';
+import { ChildProcess } from '../../support/processes/child-process.js';
+import { waitFor } from '../../support/time/wait-for.js';
+import { SEED } from '../../support/assertions/seed.js';
 
-const WORKER = new URL('../../../testkit/history/worker.mjs', import.meta.url);
+const WORKER = new URL('../../../testkit/history/worker.ts', import.meta.url);
 
 export interface WorkerPoolOptions {
   /** Where the locks are for a process, by its number. */

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { ask } from '../../../testkit/topologies/ask.mjs';
-import { DurableRedis } from '../../../scripts/siege/durable-redis.mjs';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { ask } from '../../../testkit/topologies/ask.ts';
+import { DurableRedis } from '../../../scripts/siege/durable-redis.ts';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 
 describeWithRedisServer('A Redis server that persists its data', () => {
   const reserve = (redis: DurableRedis, id: number): Promise<unknown> =>

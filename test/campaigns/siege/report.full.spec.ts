@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { isGood, type Figure } from '../../../testkit/campaign/figures.mjs';
-import type { OrderRow } from '../../../scripts/siege/accounts.mjs';
-import type { Promised } from '../../../scripts/siege/crowd.mjs';
-import { figuresOf, type Siege } from '../../../scripts/siege/report.mjs';
-import type { Sale } from '../../../scripts/siege/sales.mjs';
+import { isGood, type Figure } from '../../../testkit/campaign/figures.ts';
+import type { OrderRow } from '../../../scripts/siege/accounts.ts';
+import type { Promised } from '../../../scripts/siege/crowd.ts';
+import { figuresOf, type Siege } from '../../../scripts/siege/report.ts';
+import type { Sale } from '../../../scripts/siege/sales.ts';
 
 /** The order of a user, who has the same number. */
 const row = (userId: number, more: Partial<OrderRow> = {}): OrderRow => ({

@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { isGood, textOf, type Figure } from '../../../testkit/campaign/figures.mjs';
-import { Cleanup } from '../../../testkit/cleanup.mjs';
-import { figuresOf } from '../../../scripts/siege/report.mjs';
-import { run } from '../../../scripts/siege/run.mjs';
-import { describeWithServers } from '../../support/redis.js';
-import { CAMPAIGN_SEED } from '../../support/seed.js';
+import { isGood, textOf, type Figure } from '../../../testkit/campaign/figures.ts';
+import { Cleanup } from '../../../testkit/cleanup.ts';
+import { figuresOf } from '../../../scripts/siege/report.ts';
+import { run } from '../../../scripts/siege/run.ts';
+import { describeWithServers } from '../../support/servers/redis.js';
+import { CAMPAIGN_SEED } from '../../support/assertions/seed.js';
 
 type Options = Parameters<typeof run>[0];
 type More = Parameters<typeof run>[2];

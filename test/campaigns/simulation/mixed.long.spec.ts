@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { CAMPAIGN_SEED } from '../../support/seed.js';
+import { CAMPAIGN_SEED } from '../../support/assertions/seed.js';
 import type { Patch } from '../history/patched-copy.js';
 import { shareOf, simulateSeeds } from './simulate.js';
 import { testDetection } from './test-detection.js';

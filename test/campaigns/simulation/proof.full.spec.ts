@@ -1,5 +1,5 @@
 import { describe } from '@jest/globals';
-import { planOf } from '../../../scripts/simulate/plan.mjs';
+import { planOf } from '../../../testkit/simulation/plan.ts';
 import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
 import { RULES, type Rule } from '../history/rules.js';
 import { testDetection } from './test-detection.js';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { RedisData } from '../../../scripts/simulate/redis/data.mjs';
-import { RedisServer } from '../../../scripts/simulate/redis/server.mjs';
-import { Machine } from '../../../scripts/simulate/world/machine.mjs';
-import { describeWithRedis, newRedis, uniquePrefix } from '../../support/redis.js';
+import { RedisData } from '../../../testkit/simulation/redis/data.ts';
+import { RedisServer } from '../../../testkit/simulation/redis/server.ts';
+import { Machine } from '../../../testkit/simulation/world/machine.ts';
+import { describeWithRedis, newRedis, uniquePrefix } from '../../support/servers/redis.js';
 
 const REFUSED = "The simulated Redis doesn't implement";
 

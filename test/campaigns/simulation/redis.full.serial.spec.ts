@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { Redis } from 'ioredis';
-import { randomOf } from '../../../testkit/campaign/plan.mjs';
-import { REFUSALS, refuseWrites } from '../../../testkit/campaign/refusals.mjs';
-import { startRedis } from '../../../testkit/servers/redis-server.mjs';
-import { RedisServer } from '../../../scripts/simulate/redis/server.mjs';
-import { Machine } from '../../../scripts/simulate/world/machine.mjs';
+import { randomOf } from '../../../testkit/campaign/plan.ts';
+import { REFUSALS, refuseWrites } from '../../../testkit/campaign/refusals.ts';
+import { startRedis } from '../../../testkit/servers/redis-server.ts';
+import { RedisServer } from '../../../testkit/simulation/redis/server.ts';
+import { Machine } from '../../../testkit/simulation/world/machine.ts';
 import { acquireScript } from '../../../libs/redis-lock/src/store/redis/scripts/acquire.js';
 import { claimScript } from '../../../libs/redis-lock/src/store/redis/scripts/claim.js';
 import { finishScript } from '../../../libs/redis-lock/src/store/redis/scripts/finish.js';
@@ -23,7 +23,7 @@ import {
 } from '../../../libs/redis-lock/src/store/redis/scripts/shares/release.js';
 import { shareRenewScript } from '../../../libs/redis-lock/src/store/redis/scripts/shares/renew.js';
 import * as redlock from './redlock-scripts.js';
-import { describeWithRedisServer, newRedis, uniquePrefix } from '../../support/redis.js';
+import { describeWithRedisServer, newRedis, uniquePrefix } from '../../support/servers/redis.js';
 import { batchScript } from '../../../libs/redis-lock/src/store/redis/scripts/batch.js';
 
 const MINUTE = 60_000;

@@ -3,9 +3,9 @@ import { createLockClient, MemoryLockStore } from 'nestjs-redis-lock';
 import type { LockStore } from 'nestjs-redis-lock/store';
 import { leaseNow } from '../../../libs/redis-lock/src/store/memory/lease-clock.js';
 import { StoreFixture } from '../../store/redis/store-fixture.js';
-import { Link, sleep } from '../../support/link.js';
-import { withFakeTimers } from '../../support/no-time.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { Link, sleep } from '../../support/doubles/link.js';
+import { withFakeTimers } from '../../support/time/no-time.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 
 const logger = { warn: (): void => undefined };
 

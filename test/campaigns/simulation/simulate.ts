@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { Figure } from '../../../testkit/campaign/figures.mjs';
+import type { Figure } from '../../../testkit/campaign/figures.ts';
 import { IS_FULL_RUN } from '../../../testkit/full-run.mjs';
 
-const SCRIPT = fileURLToPath(new URL('../../../scripts/simulate/index.mjs', import.meta.url));
+const SCRIPT = fileURLToPath(new URL('../../../scripts/simulate/index.ts', import.meta.url));
 
 export interface Outcome {
   readonly code: number;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { PatchedCopy } from '../history/patched-copy.js';
 import { RULES } from '../history/rules.js';
-import { CAMPAIGN_SEED } from '../../support/seed.js';
+import { CAMPAIGN_SEED } from '../../support/assertions/seed.js';
 import { shareOf, simulate, simulateSeeds } from './simulate.js';
 
 describe('npm run simulate', () => {

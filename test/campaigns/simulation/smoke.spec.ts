@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { CAMPAIGN_SEED } from '../../support/seed.js';
+import { CAMPAIGN_SEED } from '../../support/assertions/seed.js';
 import { simulateSeeds } from './simulate.js';
 
 test.each(['usual', 'mixed'])(

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { taskPlanOf } from '../../../scripts/simulate/tasks/plan.mjs';
-import { CAMPAIGN_SEED } from '../../support/seed.js';
+import { taskPlanOf } from '../../../testkit/simulation/tasks/plan.ts';
+import { CAMPAIGN_SEED } from '../../support/assertions/seed.js';
 import type { Patch } from '../history/patched-copy.js';
 import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
 import { inFullRun, shareOf, simulate, type Outcome } from './simulate.js';

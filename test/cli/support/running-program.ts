@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { bareEnv, PROGRAM } from './cli.js';
 
 /** The program as a background process, for commands that run until they are stopped. */

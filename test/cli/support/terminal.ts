@@ -1,8 +1,8 @@
 import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
-import { findRedisServer } from '../../../testkit/servers/index.mjs';
-import { describeIf } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { findRedisServer } from '../../../testkit/servers/index.ts';
+import { describeIf } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { bareEnv, PROGRAM } from './cli.js';
 
 const hasScript = /util-linux/.test(spawnSync('script', ['--version'], { encoding: 'utf8' }).stdout ?? '');

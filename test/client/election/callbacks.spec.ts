@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { type Election, LockArgumentError, LockShutdownError, type ElectionOptions } from 'nestjs-redis-lock/core';
-import { recordEvents } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred } from '../../support/wait-for.js';
+import { recordEvents } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { ElectionFixture } from './election-fixture.js';
 
 describeWithRedis('The callbacks of an election', () => {

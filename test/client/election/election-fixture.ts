@@ -1,7 +1,7 @@
 import { afterEach, beforeEach } from '@jest/globals';
 import type { Election, ElectionOptions, LockClient } from 'nestjs-redis-lock';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 /** Candidates in one election, and what happened to them. */
 export class ElectionFixture extends LockFixture {

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import type { ChildProcess } from '../../support/child-process.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import type { ChildProcess } from '../../support/processes/child-process.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 const CANDIDATE = new URL('./candidate.mjs', import.meta.url);
 const TTL_MS = 2_000;

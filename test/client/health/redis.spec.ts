@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockHealth } from 'nestjs-redis-lock';
-import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
-import { connected } from '../../support/connected.js';
-import { withFrozenClock } from '../../support/frozen-clock.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { documentedPermissions, makeUser, refusals } from '../../support/servers/acl.js';
+import { connected } from '../../support/time/connected.js';
+import { withFrozenClock } from '../../support/time/frozen-clock.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { knownProblems, reasonsOf, untilHealth } from './until-health.js';
 
 const UP = { status: 'up', roundTripMs: expect.any(Number), problems: [], watchdog: 'main' };

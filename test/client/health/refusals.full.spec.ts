@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
-import { ask, isInSync } from '../../../testkit/topologies/ask.mjs';
-import { connected } from '../../support/connected.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { ask, isInSync } from '../../../testkit/topologies/ask.ts';
+import { connected } from '../../support/time/connected.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { knownProblems, reasonsOf } from './until-health.js';
 
 describeWithRedisServer('A lasting refusal is logged once, shown, and cleared without further calls', () => {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startSentinelGroup } from '../../../testkit/topologies/index.mjs';
-import { ClientFixture } from '../../support/client-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { startSentinelGroup } from '../../../testkit/topologies/index.ts';
+import { ClientFixture } from '../../support/fixtures/client-fixture.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 import { reasonsOf, untilHealth } from './until-health.js';
 
 describeWithRedisServer('The health of a client behind Sentinels', () => {

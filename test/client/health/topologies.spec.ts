@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { RedlockServers } from '../../store/redlock/servers.js';
-import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
-import { ClusterFixture } from '../../support/cluster-fixture.js';
-import { connected } from '../../support/connected.js';
-import { timed } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { documentedPermissions, makeUser, refusals } from '../../support/servers/acl.js';
+import { ClusterFixture } from '../../support/fixtures/cluster-fixture.js';
+import { connected } from '../../support/time/connected.js';
+import { timed } from '../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { reasonsOf, untilHealth } from './until-health.js';
 

@@ -1,5 +1,5 @@
 import type { LockClient, LockHealth, LockProblemReason } from 'nestjs-redis-lock';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 /** Polls until the client's health has this status, and returns the health. */

@@ -4,7 +4,7 @@ import { Redis } from 'ioredis';
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 const { url, prefix, workMs = 0 } = JSON.parse(process.argv[2] ?? '{}');
 

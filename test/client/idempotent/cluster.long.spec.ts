@@ -3,10 +3,10 @@ import { Redis } from 'ioredis';
 import type { LockHandle } from 'nestjs-redis-lock/core';
 import { partOf, physicalKey } from '../../../libs/redis-lock/src/store/redis/physical-key.js';
 import { slotOf } from '../../../libs/redis-lock/src/store/redis/cluster/hash-slots.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
-import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
-import { ClusterFixture } from '../../support/cluster-fixture.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
+import { documentedPermissions, makeUser, refusals } from '../../support/servers/acl.js';
+import { ClusterFixture } from '../../support/fixtures/cluster-fixture.js';
 
 const KEYS = ['pay', '{a}b', 'a{}b', '}{', '{}', 'a:b', 'x{y', '\\', '中文', '😀', ' ', '__proto__'];
 

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { LockLostError } from 'nestjs-redis-lock/core';
 import { makeLost } from 'nestjs-redis-lock/testing';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { counted } from './counted.js';
 
 describeWithRedis('Idempotent calls that fail or lose their lock', () => {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import { LockLostError, LockShutdownError, LockTimeoutError } from 'nestjs-redis-lock/core';
-import { connected } from '../../support/connected.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { MemoryFixture } from '../../support/memory-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred } from '../../support/wait-for.js';
+import { connected } from '../../support/time/connected.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { MemoryFixture } from '../../support/fixtures/memory-fixture.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { counted } from './counted.js';
 
 describeWithRedis('Nested idempotent calls', () => {

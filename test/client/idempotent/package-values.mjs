@@ -1,7 +1,7 @@
 // Makes one idempotent call, and reports which values of its result have the classes of this process.
 import { createRequire } from 'node:module';
 import { createLockClient } from 'nestjs-redis-lock/core';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 const { url, prefix, role } = JSON.parse(process.argv[2] ?? '{}');
 const require = createRequire(import.meta.url);

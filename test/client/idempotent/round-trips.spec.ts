@@ -3,8 +3,8 @@ import { holdLocks } from 'nestjs-redis-lock/core';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock/core';
-import { connected } from '../../support/connected.js';
-import { rejection } from '../../support/outcomes.js';
+import { connected } from '../../support/time/connected.js';
+import { rejection } from '../../support/assertions/outcomes.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
 describe('An idempotent call whose result releases its lock', () => {

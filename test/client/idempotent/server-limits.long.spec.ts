@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { startRedis } from '../../../testkit/servers/index.mjs';
-import { ask } from '../../../testkit/topologies/ask.mjs';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { startRedis } from '../../../testkit/servers/index.ts';
+import { ask } from '../../../testkit/topologies/ask.ts';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 
 describeWithRedisServer("Idempotent calls at a server's limits", () => {
   const fixture = LockFixture.use();

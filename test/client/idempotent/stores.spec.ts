@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { createLockClient, LockArgumentError, MemoryLockStore } from 'nestjs-redis-lock/core';
 import type { LockStore } from 'nestjs-redis-lock/store';
-import { rejection } from '../../support/outcomes.js';
+import { rejection } from '../../support/assertions/outcomes.js';
 import { counted } from './counted.js';
 
 const quiet = { warn: () => {} };

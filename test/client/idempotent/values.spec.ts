@@ -3,10 +3,10 @@ import { describe, expect, test } from '@jest/globals';
 import { Exclude, instanceToPlain } from 'class-transformer';
 import * as fc from 'fast-check';
 import type { LockWarning } from 'nestjs-redis-lock/core';
-import { ChildProcess } from '../../support/child-process.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
+import { ChildProcess } from '../../support/processes/child-process.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, sharedRedisUrl } from '../../support/servers/redis.js';
 
 const require = createRequire(import.meta.url);
 const [{ Decimal }, { ObjectId }, { DateTime }] = ['decimal.js', 'bson', 'luxon'].map((name) => require(name));

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import { StoreFixture } from '../../store/redis/store-fixture.js';
-import { expectBetween } from '../../support/bounds.js';
-import { aborted, recordEvents, rejection } from '../../support/outcomes.js';
-import { inboxOf, openInboxes, queueOf, untilListening, untilQueued } from '../../support/queue.js';
-import { keptBy } from '../../support/redis-fixture.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { expectBetween } from '../../support/assertions/bounds.js';
+import { aborted, recordEvents, rejection } from '../../support/assertions/outcomes.js';
+import { inboxOf, openInboxes, queueOf, untilListening, untilQueued } from '../../support/inspecting/queue.js';
+import { keptBy } from '../../support/fixtures/redis-fixture.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 describeWithRedis('forceRelease', () => {
   const fixture = StoreFixture.use();

@@ -1,7 +1,7 @@
 // A process that waits for the lock "warm-up", so that its inbox is open, and then takes "order" again and again. It
 // reports when it has it, and when its signal aborts.
 import { createLockClient } from 'nestjs-redis-lock';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 const locks = createLockClient({ ...JSON.parse(process.argv[2] ?? '{}'), logger: { warn() {} } });
 

@@ -3,10 +3,10 @@ import { expect, test } from '@jest/globals';
 import { createLockClient } from 'nestjs-redis-lock/core';
 import { WithoutAdmin } from '../../store/contract/partial-stores.js';
 import { StoreFixture } from '../../store/redis/store-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { openInboxes, untilListening, untilQueued } from '../../support/queue.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { openInboxes, untilListening, untilQueued } from '../../support/inspecting/queue.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 describeWithRedis('inspect', () => {
   const fixture = StoreFixture.use();

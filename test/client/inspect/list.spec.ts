@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient, LockDetails, ListOptions } from 'nestjs-redis-lock';
-import { startNodes } from '../../../testkit/topologies/index.mjs';
+import { startNodes } from '../../../testkit/topologies/index.ts';
 import { physicalKey } from '../../../libs/redis-lock/src/store/redis/physical-key.js';
-import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { untilQueued } from '../../support/queue.js';
-import { describeWithRedis, LONG_COMMAND_TIMEOUT, testWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { documentedPermissions, makeUser, refusals } from '../../support/servers/acl.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { untilQueued } from '../../support/inspecting/queue.js';
+import { describeWithRedis, LONG_COMMAND_TIMEOUT, testWithRedisServer } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 describeWithRedis('list', () => {
   const fixture = LockFixture.use();

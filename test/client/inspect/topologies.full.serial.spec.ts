@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
-import { startCluster, startNodes, startSentinelGroup } from '../../../testkit/topologies/index.mjs';
-import { ChildProcess, type ChildEvent } from '../../support/child-process.js';
-import { ClientFixture } from '../../support/client-fixture.js';
-import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { startCluster, startNodes, startSentinelGroup } from '../../../testkit/topologies/index.ts';
+import { ChildProcess, type ChildEvent } from '../../support/processes/child-process.js';
+import { ClientFixture } from '../../support/fixtures/client-fixture.js';
+import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 interface Servers {
   readonly options: Partial<LockClientOptions>;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockHandle, LockOptions } from 'nestjs-redis-lock/core';
-import { randomOf } from '../../../testkit/campaign/plan.mjs';
-import { expectBetween } from '../../support/bounds.js';
-import { recordEvents } from '../../support/outcomes.js';
+import { randomOf } from '../../../testkit/campaign/plan.ts';
+import { expectBetween } from '../../support/assertions/bounds.js';
+import { recordEvents } from '../../support/assertions/outcomes.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
 describe('Carts with a best seller', () => {

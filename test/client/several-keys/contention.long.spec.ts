@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
-import { connected } from '../../support/connected.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { recordEvents } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { connected } from '../../support/time/connected.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { recordEvents } from '../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 import { Inside, opposedPairs } from './opposed.js';
 
 describeWithRedisServer('Several keys under contention', () => {

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { expect, test } from '@jest/globals';
 import { LockLostError, LockShutdownError } from 'nestjs-redis-lock/core';
 import { makeLost } from 'nestjs-redis-lock/testing';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { recordEvents, rejection } from '../../support/outcomes.js';
-import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { recordEvents, rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 
 describeWithRedis('Several keys, on a loss or at the end of their lease,', () => {
   const fixture = LockFixture.use();

@@ -6,8 +6,8 @@ import {
   type LockHandle,
   type LockOptions,
 } from 'nestjs-redis-lock/core';
-import { rejection } from '../../support/outcomes.js';
-import { deferred } from '../../support/wait-for.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { deferred } from '../../support/time/wait-for.js';
 
 const BRIEFLY = { wait: '50ms' } as const;
 

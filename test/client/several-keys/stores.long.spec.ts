@@ -3,10 +3,10 @@ import { Cluster } from 'ioredis';
 import { createLockClient, LockBusyError, MemoryLockStore, type LockClient } from 'nestjs-redis-lock/core';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { RedlockServers } from '../../store/redlock/servers.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { ClusterFixture } from '../../support/cluster-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { ClusterFixture } from '../../support/fixtures/cluster-fixture.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { opposedPairs } from './opposed.js';
 
 /** What several keys do on every store. `make` gives a client that is connected. */

@@ -1,5 +1,5 @@
 import type { LockAccess } from 'nestjs-redis-lock';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 /**
  * Each waits for the other once, so that both have their inbox open and nothing in flight: Redis skips a waiter that

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { CronJob } from 'cron';
 import { currentTask } from 'nestjs-redis-lock/core';
 import { of, type Observable } from 'rxjs';
-import { sleep } from '../../support/link.js';
+import { sleep } from '../../support/doubles/link.js';
 import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
 
 const nodes = new CronNodes();

@@ -11,7 +11,7 @@ import {
   type LockClientOptions,
 } from 'nestjs-redis-lock/core';
 import { sleep, time } from '../../../libs/redis-lock/src/shared/time.js';
-import { advanceUntilSettled } from '../../support/no-time.js';
+import { advanceUntilSettled } from '../../support/time/no-time.js';
 
 export const [MINUTE, HOUR] = [60_000, 3_600_000];
 

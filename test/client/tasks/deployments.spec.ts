@@ -1,9 +1,9 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { CronJob } from 'cron';
 import type { GuardOptions, LockClient } from 'nestjs-redis-lock';
-import { collectGarbage } from '../../support/collect-garbage.js';
-import { advanceUntilSettled } from '../../support/no-time.js';
-import { deferred } from '../../support/wait-for.js';
+import { collectGarbage } from '../../support/assertions/collect-garbage.js';
+import { advanceUntilSettled } from '../../support/time/no-time.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
 
 const nodes = new CronNodes();

@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
 import { CronTime } from 'cron';
 import { currentTask, type LockClientOptions } from 'nestjs-redis-lock/core';
-import { PROFILES, Service, type Profile } from '../../../testkit/network/service-profiles.mjs';
-import { startCluster, startSentinelGroup } from '../../../testkit/topologies/index.mjs';
-import { ClientFixture } from '../../support/client-fixture.js';
-import { describeWithRedisServer, newRedis, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
-import { changeSchedules, COOLDOWN_WAS_CUT } from '../../support/change-schedules.js';
-import { dailyTask } from '../../support/daily-task.js';
+import { PROFILES, Service, type Profile } from '../../../testkit/network/service-profiles.ts';
+import { startCluster, startSentinelGroup } from '../../../testkit/topologies/index.ts';
+import { ClientFixture } from '../../support/fixtures/client-fixture.js';
+import { describeWithRedisServer, newRedis, LONG_COMMAND_TIMEOUT } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
+import { changeSchedules, COOLDOWN_WAS_CUT } from '../../support/workloads/change-schedules.js';
+import { dailyTask } from '../../support/workloads/daily-task.js';
 import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 describeWithRedisServer('A task is retried by another node, listed and paused', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { advanceUntilSettled } from '../../support/no-time.js';
+import { advanceUntilSettled } from '../../support/time/no-time.js';
 import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
 
 const nodes = new CronNodes();

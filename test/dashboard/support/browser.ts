@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll } from '@jest/globals';
 import { chromium, type Browser, type BrowserContext, type BrowserContextOptions, type Page } from 'playwright-core';
-import { findChromium } from '../../../testkit/servers/index.mjs';
-import { describeIf } from '../../support/redis.js';
+import { findChromium } from '../../../testkit/servers/index.ts';
+import { describeIf } from '../../support/servers/redis.js';
 
 const args = [
   '--disable-gpu',

@@ -1,6 +1,6 @@
 import type { BrowserContextOptions, Locator, Page } from 'playwright-core';
 import type { NestFixture } from '../../nest/support/nest-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import type { TestBrowser } from './browser.js';
 
 /** Opens the dashboard, and waits for its first frame. */

@@ -1,5 +1,5 @@
 import type { Frame } from '../../../libs/redis-lock/src/dashboard/frames.js';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 /** Reads the stream of a page, as the page does. */
 export class PageStream {

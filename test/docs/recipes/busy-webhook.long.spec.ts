@@ -2,7 +2,7 @@ import { describe, expect, jest, test } from '@jest/globals';
 import { UseFilters, type ExceptionFilter, type Type } from '@nestjs/common';
 import { BaseExceptionFilter } from '@nestjs/core';
 import { NestFixture, PLATFORMS } from '../../nest/support/nest-fixture.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { importRecipe } from './recipe.js';
 
 interface Reply {

@@ -4,7 +4,7 @@ import { FencedError, LockService } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { DataSource, EntitySchema, type EntityManager } from 'typeorm';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { describeWithMariadb } from '../../support/redis.js';
+import { describeWithMariadb } from '../../support/servers/redis.js';
 import {
   ClsModule,
   ClsPluginTransactional,

@@ -2,7 +2,7 @@
 import { NestFactory } from '@nestjs/core';
 import { RedisLockModule } from 'nestjs-redis-lock';
 import { DataSource } from 'typeorm';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 import { importsFor } from './domain-events-app.mjs';
 
 /** @type {{ url: string, prefix: string, database: string, blocks: string, hasRelay: boolean }} */

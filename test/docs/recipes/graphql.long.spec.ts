@@ -9,8 +9,8 @@ import { LockGraphqlException, LockLostError } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { WebSocket } from 'ws';
 import { locksOf, NestFixture } from '../../nest/support/nest-fixture.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { importRecipe } from './recipe.js';
 
 const PAGE = 'docs/graphql.md';

@@ -2,9 +2,9 @@ import { expect, test } from '@jest/globals';
 import { CronJob } from 'cron';
 import { currentTask, type GuardOptions } from 'nestjs-redis-lock/core';
 import { cli } from '../../cli/support/cli.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { sections } from '../markdown.js';
 import { readPage } from '../pages.js';
 

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { CronJob } from 'cron';
 import { createLockClient, currentTask } from 'nestjs-redis-lock/core';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 /** @type {{ url: string, prefix: string, cronTime: string, options: import('nestjs-redis-lock').GuardOptions }} */
 const { url, prefix, cronTime, options } = JSON.parse(process.argv[2] ?? '{}');

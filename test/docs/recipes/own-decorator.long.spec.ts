@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import type { Type } from '@nestjs/common';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { Race, twoNodes } from './race.js';
 import { importRecipe } from './recipe.js';
 

@@ -4,8 +4,8 @@ import { expect, test } from '@jest/globals';
 import { createLockClient } from 'nestjs-redis-lock/core';
 import { findBinary, findRedisServer } from '../../../testkit/servers/find-binary.mjs';
 import { run } from '../../../testkit/run.mjs';
-import { ServerProcess, startServer } from '../../../testkit/servers/server-process.mjs';
-import { LONG_COMMAND_TIMEOUT, describeIf, newRedis } from '../../support/redis.js';
+import { ServerProcess, startServer } from '../../../testkit/servers/server-process.ts';
+import { LONG_COMMAND_TIMEOUT, describeIf, newRedis } from '../../support/servers/redis.js';
 import { blockOf } from './recipe.js';
 
 const program = findRedisServer() ?? '';

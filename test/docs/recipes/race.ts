@@ -1,6 +1,6 @@
 import { expect } from '@jest/globals';
 import type { NestFixture } from '../../nest/support/nest-fixture.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 
 type Call = () => Promise<unknown>;
 

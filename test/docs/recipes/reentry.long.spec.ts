@@ -2,7 +2,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { expect, test } from '@jest/globals';
 import type { Type } from '@nestjs/common';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { Race, twoNodes } from './race.js';
 import { importRecipe } from './recipe.js';
 

@@ -2,8 +2,8 @@ import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globa
 import { SchedulerRegistry } from '@nestjs/schedule';
 import { CronJob } from 'cron';
 import { currentLock, currentTask, LockLostError, type LockClient } from 'nestjs-redis-lock';
-import { MemoryFixture } from '../../support/memory-fixture.js';
-import { advanceUntilSettled } from '../../support/no-time.js';
+import { MemoryFixture } from '../../support/fixtures/memory-fixture.js';
+import { advanceUntilSettled } from '../../support/time/no-time.js';
 import { readPage } from '../pages.js';
 import { importCode, importRecipe } from './recipe.js';
 

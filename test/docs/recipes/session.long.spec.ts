@@ -5,7 +5,7 @@ import session from 'express-session';
 import { currentLock, type Duration } from 'nestjs-redis-lock';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
 import type { TestServer } from '../../nest/support/test-server.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { Race, twoNodes } from './race.js';
 import { importRecipe } from './recipe.js';
 

@@ -4,8 +4,8 @@ import { ScheduleModule } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { LockService, MemoryLockStore, RedisLockModule } from 'nestjs-redis-lock';
 import { Logs } from '../../nest/support/nest-fixture.js';
-import { sleep } from '../../support/link.js';
-import { deferred } from '../../support/wait-for.js';
+import { sleep } from '../../support/doubles/link.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { deliver, importConsumer, orderInvoice } from './queue-recipes.js';
 import { importRecipe } from './recipe.js';
 

@@ -3,7 +3,7 @@ import type { Type } from '@nestjs/common';
 import { Mutex } from 'redis-semaphore';
 import type { EntityManager } from 'typeorm';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { describeWithMariadb } from '../../support/redis.js';
+import { describeWithMariadb } from '../../support/servers/redis.js';
 import { addInvoice, DatabaseFixture } from '../../transactions/support/database.js';
 import { Race } from './race.js';
 import { importRecipe } from './recipe.js';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
-import { expectBetween, certain } from '../../support/bounds.js';
-import { aborted, recordEvents, rejection, timed } from '../../support/outcomes.js';
-import { RecordedTelemetry } from '../../support/recorded-telemetry.js';
+import { expectBetween, certain } from '../../support/assertions/bounds.js';
+import { aborted, recordEvents, rejection, timed } from '../../support/assertions/outcomes.js';
+import { RecordedTelemetry } from '../../support/doubles/recorded-telemetry.js';
 import { VirtualFixture, type Backend } from '../../support/virtual/virtual-fixture.js';
 import { KEY, WAYS, type Way, type Work } from './ways.js';
 
@@ -62,7 +62,7 @@ class Scene {
 }
 
 /** Tests each promise of a lock in each way to get it. */
-export function testPromises(backend: Backend): void {
+export function testGuarantees(backend: Backend): void {
   const fixture = VirtualFixture.use(backend);
 
   describe.each(WAYS.filter(({ onRedlock }) => onRedlock ?? backend !== 'redlock'))('that is $name:', (way) => {

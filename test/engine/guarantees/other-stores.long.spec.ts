@@ -1,6 +1,6 @@
 import { describe } from '@jest/globals';
-import { testPromises } from './promises.js';
+import { testGuarantees } from './guarantees.js';
 
 describe.each(['memory', 'redlock'] as const)('On %s, the guarantees of a lock', (backend) => {
-  testPromises(backend);
+  testGuarantees(backend);
 });

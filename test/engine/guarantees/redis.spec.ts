@@ -1,6 +1,6 @@
 import { describe } from '@jest/globals';
-import { testPromises } from './promises.js';
+import { testGuarantees } from './guarantees.js';
 
 describe('On redis, the guarantees of a lock', () => {
-  testPromises('redis');
+  testGuarantees('redis');
 });

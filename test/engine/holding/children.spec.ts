@@ -1,10 +1,10 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import { untilQueued } from '../../support/queue.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred } from '../../support/wait-for.js';
-import { MemoryFixture } from '../../support/memory-fixture.js';
-import { LockFixture } from '../../support/lock-fixture.js';
+import { untilQueued } from '../../support/inspecting/queue.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred } from '../../support/time/wait-for.js';
+import { MemoryFixture } from '../../support/fixtures/memory-fixture.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
 
 describeWithRedis('Re-entry: nested calls that are not awaited', () => {
   const fixture = LockFixture.use();

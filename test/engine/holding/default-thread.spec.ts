@@ -6,11 +6,11 @@ import { afterEach, expect, jest, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
 import type * as Library from 'nestjs-redis-lock';
-import { freePort } from '../../../testkit/servers/index.mjs';
+import { freePort } from '../../../testkit/servers/index.ts';
 import { Certificate, describeWithTls } from '../../store/redis/topologies/certificate.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 /** A client of the built package, since only that has the thread's file. */
 async function builtClient(fixture: LockFixture, options: Partial<LockClientOptions> = {}): Promise<LockClient> {
@@ -33,7 +33,7 @@ describeWithRedisServer("By default, the watchdog's thread", () => {
 
   // blocked.serial.spec.ts has the other kinds of locks, and the limits.
   test('keeps the lock of a process whose event loop is blocked for longer than the lease', async () => {
-    const holder = fixture.process(new URL('../../support/lock-process.mjs', import.meta.url), {
+    const holder = fixture.process(new URL('../../support/processes/lock-process.mjs', import.meta.url), {
       url: `${fixture.server.url}?connectionName=holder`,
       hold: [{ key: 'order', options: { ttl: '6s' } }],
     });

@@ -2,7 +2,7 @@
 // line, or never (`stubborn`). It prints its events, and exits by itself, without process.exit.
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 const { url, prefix, ttl = '30s', drain = '10s', stubborn = false } = JSON.parse(process.argv[2] ?? '{}');
 

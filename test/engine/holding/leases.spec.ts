@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import { LockLostError } from 'nestjs-redis-lock/core';
-import { expectBetween, certain } from '../../support/bounds.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { aborted, recordEvents, rejection } from '../../support/outcomes.js';
-import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
+import { expectBetween, certain } from '../../support/assertions/bounds.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { aborted, recordEvents, rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/servers/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 describe('Holding: each caller gets its own lease', () => {
   const fixture = VirtualFixture.use();

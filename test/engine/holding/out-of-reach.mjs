@@ -3,7 +3,7 @@
 import { createLockClient } from 'nestjs-redis-lock';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 const { url, prefix, unhandled } = JSON.parse(process.argv[2] ?? '{}');
 

@@ -11,7 +11,7 @@ import {
 } from 'nestjs-redis-lock';
 import type { RenewReply } from 'nestjs-redis-lock/store';
 import { attachLocks } from 'nestjs-redis-lock/testing';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 
 /** A memory store that can hold back its replies. */
 class StallingStore extends MemoryLockStore {

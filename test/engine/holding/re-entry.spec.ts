@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { currentLock, LockBusyError, LockLostError, type LockClient, type LockHandle } from 'nestjs-redis-lock/core';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
-import { deferred } from '../../support/wait-for.js';
+import { deferred } from '../../support/time/wait-for.js';
 
 describeWithRedis('Re-entry', () => {
   const fixture = LockFixture.use();

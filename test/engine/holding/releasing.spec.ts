@@ -1,11 +1,11 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { LockLostError, type LockHandle, type LockOptions } from 'nestjs-redis-lock/core';
-import { expectBetween } from '../../support/bounds.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { recordEvents, rejection, timed } from '../../support/outcomes.js';
-import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
+import { expectBetween } from '../../support/assertions/bounds.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { recordEvents, rejection, timed } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/servers/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 describe('Releasing', () => {
   const fixture = VirtualFixture.use();

@@ -1,13 +1,13 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { LockUnavailableError } from 'nestjs-redis-lock/core';
-import { expectBetween } from '../../support/bounds.js';
-import { connected } from '../../support/connected.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { recordEvents, rejection, timed, aborted } from '../../support/outcomes.js';
-import { openInboxes } from '../../support/queue.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { expectBetween } from '../../support/assertions/bounds.js';
+import { connected } from '../../support/time/connected.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { recordEvents, rejection, timed, aborted } from '../../support/assertions/outcomes.js';
+import { openInboxes } from '../../support/inspecting/queue.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 describe('Holding: renewal', () => {
   const fixture = VirtualFixture.use();

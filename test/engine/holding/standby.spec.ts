@@ -5,9 +5,9 @@ import type * as Library from 'nestjs-redis-lock';
 import { Lease } from '../../../libs/redis-lock/src/engine/holding/hold.js';
 import { now } from '../../../libs/redis-lock/src/shared/clock.js';
 import { newPage, Slot } from '../../../libs/redis-lock/src/thread/slots.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 test('A lease has no time left once the watchdog thread finds that the lock is gone', () => {
   const standby = { isGone: false, until: undefined, set: () => {}, end: () => {} };

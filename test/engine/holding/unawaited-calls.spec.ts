@@ -2,9 +2,9 @@ import { AsyncResource } from 'node:async_hooks';
 import { EventEmitter, getEventListeners } from 'node:events';
 import { describe, expect, test } from '@jest/globals';
 import { LockLostError, type LockClient, type LockHandle, type LockOptions } from 'nestjs-redis-lock/core';
-import { rejection } from '../../support/outcomes.js';
+import { rejection } from '../../support/assertions/outcomes.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
-import { deferred } from '../../support/wait-for.js';
+import { deferred } from '../../support/time/wait-for.js';
 
 type Call = () => Promise<unknown>;
 

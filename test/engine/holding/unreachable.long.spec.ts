@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { LockLostError } from 'nestjs-redis-lock/core';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { aborted, rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { aborted, rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 
 describeWithRedisServer('Holding: Redis is unreachable', () => {
   const fixture = LockFixture.use();

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import { LockTimeoutError } from 'nestjs-redis-lock/core';
 import { STORE_TRACE_AFTER_MS } from '../../../libs/redis-lock/src/engine/observing/holder-trace.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { RecordedTelemetry } from '../../support/recorded-telemetry.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { timingOut } from '../../support/timing-out.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { RecordedTelemetry } from '../../support/doubles/recorded-telemetry.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { timingOut } from '../../support/time/timing-out.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 describeWithRedis('The trace of a holder', () => {
   const fixture = LockFixture.use();

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
 import { POLL_CAP_MS } from 'nestjs-redis-lock/store';
-import { expectBetween } from '../../support/bounds.js';
-import { connected } from '../../support/connected.js';
-import { callsOf, inboxes, openInboxes, untilListening, untilQueued } from '../../support/queue.js';
+import { expectBetween } from '../../support/assertions/bounds.js';
+import { connected } from '../../support/time/connected.js';
+import { callsOf, inboxes, openInboxes, untilListening, untilQueued } from '../../support/inspecting/queue.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
 describe('Queue: what a contended lock costs', () => {

@@ -2,7 +2,7 @@
 // ends it.
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 const { url, prefix, keys } = JSON.parse(process.argv[2] ?? '{}');
 

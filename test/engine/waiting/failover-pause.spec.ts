@@ -1,7 +1,7 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { createLockClient, LockUnavailableError, MemoryLockStore, type LockClient } from 'nestjs-redis-lock/core';
 import { FailoverPause } from '../../../libs/redis-lock/src/store/store-errors.js';
-import { MemoryFixture, outcomeOf } from '../../support/memory-fixture.js';
+import { MemoryFixture, outcomeOf } from '../../support/fixtures/memory-fixture.js';
 
 const fixture = MemoryFixture.use();
 const sleep = async (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

@@ -2,12 +2,12 @@ import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockOptions } from 'nestjs-redis-lock';
 import { GRANT_CONFIRM_MS, POLL_CAP_MS } from 'nestjs-redis-lock/store';
 import { QUEUE_MS } from '../../../libs/redis-lock/src/store/redis/scripts/fragments/queue.js';
-import { expectBetween } from '../../support/bounds.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { MemoryFixture, outcomeOf } from '../../support/memory-fixture.js';
-import { rejection, timed } from '../../support/outcomes.js';
-import { callsOf, openInboxes, queueOf, untilQueued } from '../../support/queue.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { expectBetween } from '../../support/assertions/bounds.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { MemoryFixture, outcomeOf } from '../../support/fixtures/memory-fixture.js';
+import { rejection, timed } from '../../support/assertions/outcomes.js';
+import { callsOf, openInboxes, queueOf, untilQueued } from '../../support/inspecting/queue.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
 describeWithRedis('Queue: fair: true', () => {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockOptions } from 'nestjs-redis-lock';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { rejection, timed } from '../../support/outcomes.js';
-import { callsOf, openInboxes, queueOf, untilQueued } from '../../support/queue.js';
-import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { rejection, timed } from '../../support/assertions/outcomes.js';
+import { callsOf, openInboxes, queueOf, untilQueued } from '../../support/inspecting/queue.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/servers/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 describeWithRedis('Queue: waiters that leave', () => {
   const fixture = LockFixture.use();

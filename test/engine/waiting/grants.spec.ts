@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
-import { expectBetween, certain } from '../../support/bounds.js';
-import type { CommandLog } from '../../support/command-log.js';
-import { openInboxes, untilQueued } from '../../support/queue.js';
+import { expectBetween, certain } from '../../support/assertions/bounds.js';
+import type { CommandLog } from '../../support/inspecting/command-log.js';
+import { openInboxes, untilQueued } from '../../support/inspecting/queue.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
 const fixture = VirtualFixture.use();

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
-import { expectBetween } from '../../support/bounds.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { openInboxes, untilQueued } from '../../support/queue.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { expectBetween } from '../../support/assertions/bounds.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { openInboxes, untilQueued } from '../../support/inspecting/queue.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
 describe('Queue: hand-over within a process', () => {

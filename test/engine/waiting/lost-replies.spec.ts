@@ -2,12 +2,12 @@ import { expect, test } from '@jest/globals';
 import { LockAbortedError, LockUnavailableError, type LockHandle } from 'nestjs-redis-lock/core';
 import { RESERVED_TOKENS } from 'nestjs-redis-lock/store';
 import { setImmediate as turn } from 'node:timers/promises';
-import { withFrozenClock } from '../../support/frozen-clock.js';
-import { connected } from '../../support/connected.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
-import { LockFixture } from '../../support/lock-fixture.js';
+import { withFrozenClock } from '../../support/time/frozen-clock.js';
+import { connected } from '../../support/time/connected.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
 
 describeWithRedisServer('Acquiring: lost and late replies', () => {
   const fixture = LockFixture.use();

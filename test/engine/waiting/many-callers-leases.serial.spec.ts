@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient, LockHandle } from 'nestjs-redis-lock';
-import { connected } from '../../support/connected.js';
-import { openInboxes, untilQueued } from '../../support/queue.js';
-import { rejection, timed } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
-import { LockFixture } from '../../support/lock-fixture.js';
+import { connected } from '../../support/time/connected.js';
+import { openInboxes, untilQueued } from '../../support/inspecting/queue.js';
+import { rejection, timed } from '../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
 
 describeWithRedisServer('Many callers and their leases', () => {
   const fixture = LockFixture.use();

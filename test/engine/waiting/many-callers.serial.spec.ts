@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { connected } from '../../support/connected.js';
-import { callsOf, inboxes, untilListening, untilQueued } from '../../support/queue.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
-import { LockFixture } from '../../support/lock-fixture.js';
+import { connected } from '../../support/time/connected.js';
+import { callsOf, inboxes, untilListening, untilQueued } from '../../support/inspecting/queue.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
 
 describeWithRedisServer('Many callers that wait', () => {
   const fixture = LockFixture.use();
@@ -15,7 +15,7 @@ describeWithRedisServer('Many callers that wait', () => {
   const onlyOurs = async (): Promise<number> => waitFor(async () => (await connections()) === 1 && 1);
 
   test('100 callers that wait 4 s for one key wake the process fewer than 100 times, and send at most 6 commands before they time out', async () => {
-    const process = fixture.process(new URL('../../support/lock-process.mjs', import.meta.url), {
+    const process = fixture.process(new URL('../../support/processes/lock-process.mjs', import.meta.url), {
       wait: [{ key: 'order', options: { wait: '4s' }, callers: 100 }],
       late: true,
     });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
-import { Traffic } from '../../support/traffic.js';
+import { Traffic } from '../../support/workloads/traffic.js';
 import { VirtualFixture, type Backend } from '../../support/virtual/virtual-fixture.js';
 
 type Call = (locks: LockClient, key: string, work: () => Promise<void>, n: number) => Promise<unknown>;

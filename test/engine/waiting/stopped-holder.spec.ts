@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { LockTimeoutError, type LockClient, type LockKeys, type LockOptions } from 'nestjs-redis-lock/core';
-import { expectBetween } from '../../support/bounds.js';
-import { rejection, timed } from '../../support/outcomes.js';
+import { expectBetween } from '../../support/assertions/bounds.js';
+import { rejection, timed } from '../../support/assertions/outcomes.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
 const CRASHED = 'has probably crashed';

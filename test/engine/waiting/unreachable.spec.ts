@@ -1,14 +1,14 @@
 import { describe, expect, test } from '@jest/globals';
 import { LockUnavailableError } from 'nestjs-redis-lock/core';
-import { freePort, startRedis } from '../../../testkit/servers/index.mjs';
-import { expectBetween } from '../../support/bounds.js';
-import { connected } from '../../support/connected.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { rejection, timed } from '../../support/outcomes.js';
-import { openInboxes, untilQueued } from '../../support/queue.js';
-import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
+import { freePort, startRedis } from '../../../testkit/servers/index.ts';
+import { expectBetween } from '../../support/assertions/bounds.js';
+import { connected } from '../../support/time/connected.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { rejection, timed } from '../../support/assertions/outcomes.js';
+import { openInboxes, untilQueued } from '../../support/inspecting/queue.js';
+import { describeWithRedis, testWithRedisServer } from '../../support/servers/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 describeWithRedis('Acquiring: Redis is unreachable', () => {
   const fixture = LockFixture.use();

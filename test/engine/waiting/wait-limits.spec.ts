@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { LockBusyError, LockTimeoutError, type LockOptions } from 'nestjs-redis-lock/core';
-import { expectBetween } from '../../support/bounds.js';
-import { rejection, timed } from '../../support/outcomes.js';
+import { expectBetween } from '../../support/assertions/bounds.js';
+import { rejection, timed } from '../../support/assertions/outcomes.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
 describe('Acquiring: how long a caller waits, and the lease that it gets', () => {

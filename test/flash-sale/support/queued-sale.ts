@@ -1,7 +1,7 @@
 import { afterAll, beforeAll } from '@jest/globals';
 import { TestApp, type TestResponse } from '../../../apps/flash-sale/test/test-app.js';
-import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../../testkit/servers/index.mjs';
-import { waitFor } from '../../support/wait-for.js';
+import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../../testkit/servers/index.ts';
+import { waitFor } from '../../support/time/wait-for.js';
 
 /** Two nodes that sell by the queued route, with servers of their own. */
 export class QueuedSale {

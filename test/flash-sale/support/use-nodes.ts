@@ -1,7 +1,7 @@
 import { afterAll, beforeAll } from '@jest/globals';
 import { TestApp } from '../../../apps/flash-sale/test/test-app.js';
-import { emptyDatabase, type TestDatabase } from '../../support/mariadb.js';
-import { uniquePrefix } from '../../support/redis.js';
+import { emptyDatabase, type TestDatabase } from '../../support/servers/mariadb.js';
+import { uniquePrefix } from '../../support/servers/redis.js';
 
 /** Nodes of one app with a database of their own, named `node-0` and so on. They are there once a test runs. */
 export function useNodes(count: number): { nodes: TestApp[]; node: (index: number) => TestApp } {

@@ -4,8 +4,8 @@ import { expect, test } from '@jest/globals';
 import { BullModule, getQueueToken, Processor } from '@nestjs/bullmq';
 import type { Queue } from 'bullmq';
 import { currentLock, Locked, type RedisLockModuleOptions } from 'nestjs-redis-lock';
-import { describeWithRedis, describeWithRedisServer, redisOptions, uniquePrefix } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { describeWithRedis, describeWithRedisServer, redisOptions, uniquePrefix } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 import { OrdersProcessor } from './bullmq-recipe.js';
 

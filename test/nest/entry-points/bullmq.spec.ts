@@ -3,9 +3,9 @@ import { BullModule, getQueueToken, Processor, WorkerHost } from '@nestjs/bullmq
 import { QueueEvents, type Job, type Queue } from 'bullmq';
 import { currentLock, Locked } from 'nestjs-redis-lock';
 import { NestFixture } from '../support/nest-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis, redisOptions, uniquePrefix } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, redisOptions, uniquePrefix } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 type OrderJob = Job<{ id: number }, string>;
 

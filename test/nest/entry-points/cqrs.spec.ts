@@ -15,9 +15,9 @@ import {
 } from '@nestjs/cqrs';
 import { currentLock, LockBusyError, Locked } from 'nestjs-redis-lock';
 import { NestFixture, locksOf } from '../support/nest-fixture.js';
-import { recordEvents } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { recordEvents } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 class Buy extends Command<string> {
   constructor(readonly id: number) {

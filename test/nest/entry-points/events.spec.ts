@@ -3,7 +3,7 @@ import { Injectable } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import { currentLock, LockBusyError, Locked, LockedHandler } from 'nestjs-redis-lock';
 import { NestFixture } from '../support/nest-fixture.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 
 interface OrderPaid {
   id: number;

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { ApolloDriver, type ApolloDriverConfig } from '@nestjs/apollo';
 import { GraphQLModule, Query, ResolveField, Resolver, Subscription } from '@nestjs/graphql';
 import { Locked, LockedHandler, type LockedOptions } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 const typeDefs = 'type Order { total: Int } type Query { order: Order, total: Int }';

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { freePort } from '../../../testkit/servers/free-port.mjs';
-import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
+import { freePort } from '../../../testkit/servers/free-port.ts';
+import { describeWithRedis, sharedRedisUrl } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 import { CHECKS } from './grpc-uploads.js';
 

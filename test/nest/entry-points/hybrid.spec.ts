@@ -11,8 +11,8 @@ import {
 import { currentLock, Locked, LockedHandler } from 'nestjs-redis-lock';
 import { firstValueFrom } from 'rxjs';
 import { NestFixture } from '../support/nest-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { portOf } from './microservice.js';
 
 @Controller('orders')

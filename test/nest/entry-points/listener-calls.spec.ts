@@ -5,7 +5,7 @@ import { holdLocks, Locked, type LockClient, type LockClientOptions } from 'nest
 import { attachLocks } from 'nestjs-redis-lock/testing';
 import { currentEvent, runAsEvent } from '../../../libs/redis-lock/src/engine/holding/scope-context.js';
 import { BacklogLimit } from '../../../libs/redis-lock/src/engine/nesting/backlog-limit.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { NestFixture } from '../support/nest-fixture.js';
 

@@ -2,7 +2,7 @@ import type { Server } from 'node:net';
 import type { INestMicroservice } from '@nestjs/common';
 import { ClientProxyFactory, Transport, type ClientProxy, type MicroserviceOptions } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
-import { redisOptions } from '../../support/redis.js';
+import { redisOptions } from '../../support/servers/redis.js';
 import type { ModuleSetup, NestFixture } from '../support/nest-fixture.js';
 
 export type TransportName = 'TCP' | 'Redis';

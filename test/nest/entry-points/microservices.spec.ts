@@ -5,9 +5,9 @@ import { currentLock, Locked, LockedHandler, LockService } from 'nestjs-redis-lo
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { firstValueFrom, lastValueFrom, Observable, Subject, tap, toArray } from 'rxjs';
 import { NestFixture } from '../support/nest-fixture.js';
-import { recordEvents, rejection } from '../../support/outcomes.js';
-import { describeWithRedis, uniquePrefix } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { recordEvents, rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, uniquePrefix } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { LockRpcFilter } from './filters.js';
 import { microservice, TRANSPORTS } from './microservice.js';
 

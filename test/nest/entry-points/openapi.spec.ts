@@ -3,7 +3,7 @@ import { Body, Controller, Get, Header, HttpCode, Param, ParseIntPipe, Post, Que
 import { ApiOkResponse, ApiOperation, ApiProperty, ApiTags, DocumentBuilder, SwaggerModule } from '@nestjs/swagger';
 import { Locked, LockedHandler } from 'nestjs-redis-lock';
 import { NestFixture } from '../support/nest-fixture.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 
 class OrderDto {
   @ApiProperty({ example: 2 })

@@ -3,8 +3,8 @@ import { expect, test } from '@jest/globals';
 import { Controller, Get, StreamableFile } from '@nestjs/common';
 import { Locked, LockedHandler } from 'nestjs-redis-lock';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 @Controller()
 class Files {

@@ -14,8 +14,8 @@ import {
 import { currentLock, Locked, LockedHandler } from 'nestjs-redis-lock';
 import { Observable, of, Subject } from 'rxjs';
 import { NestFixture } from '../support/nest-fixture.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { LockWsFilter } from './filters.js';
 import { gateway, SOCKET_LIBRARIES } from './sockets.js';
 

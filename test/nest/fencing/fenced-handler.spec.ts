@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { Controller, Headers, Injectable, Put } from '@nestjs/common';
 import { FENCING_TOKEN_HEADER, FencedHandler, fencingHeaders, MemoryLockStore } from 'nestjs-redis-lock';
-import { ChildProcess } from '../../support/child-process.js';
+import { ChildProcess } from '../../support/processes/child-process.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
-import { thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
+import { thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, sharedRedisUrl } from '../../support/servers/redis.js';
 
 @Injectable()
 class Written {
@@ -39,7 +39,7 @@ describeWithRedis('Fencing a request', () => {
     test(`responds with 409 on ${platform} to a holder that was paused beyond its lease while another one wrote`, async () => {
       const server = await start();
       const { locks } = server;
-      const late = ChildProcess.start(new URL('../../support/fenced-writer.mjs', import.meta.url), {
+      const late = ChildProcess.start(new URL('../../support/processes/fenced-writer.mjs', import.meta.url), {
         url: sharedRedisUrl(),
         prefix: fixture.prefix,
         to: 'http',

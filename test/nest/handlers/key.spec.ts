@@ -11,8 +11,8 @@ import {
   type ExecutionContext,
 } from '@nestjs/common';
 import { currentLock, LockArgumentError, LockedHandler } from 'nestjs-redis-lock';
-import { recordEvents, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { recordEvents, thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
 /** Puts a user into the request, as guards do. */

@@ -12,7 +12,7 @@ import {
   UsePipes,
 } from '@nestjs/common';
 import { currentLock, FencedHandler, IdempotentHandler, LockedHandler } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 /** Like a validator, it makes TypeScript emit the property's type. */

@@ -7,9 +7,9 @@ import { currentLock, IdempotentHandler, LockBusyError, Locked, LockedHandler } 
 import { AsyncResource } from 'node:async_hooks';
 import { PassThrough } from 'node:stream';
 import { catchError, defer, EMPTY, of, retry, Subject, take, throwError, type Observable } from 'rxjs';
-import { recordEvents } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { recordEvents } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { NestFixture, type ServerSetup } from '../support/nest-fixture.js';
 import { failOn, intercepted, inTransaction, nextTurn, PASSING, type Intercept } from './other-interceptors.js';
 

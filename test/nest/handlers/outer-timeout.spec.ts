@@ -14,9 +14,9 @@ import {
 } from '@nestjs/common';
 import { currentLock, LockedHandler } from 'nestjs-redis-lock';
 import { NEVER, retry, Subject, type Observable, takeUntil, throwIfEmpty } from 'rxjs';
-import { recordEvents } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { recordEvents } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
 /** Lets a test control the progress of its requests. */

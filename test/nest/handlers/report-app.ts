@@ -2,8 +2,8 @@ import { Controller, Get, Injectable, Next, Param, Post, Res, StreamableFile } f
 import { Locked, LockedHandler } from 'nestjs-redis-lock';
 import type { ServerResponse } from 'node:http';
 import { PassThrough, Readable } from 'node:stream';
-import { recordEvents } from '../../support/outcomes.js';
-import { deferred } from '../../support/wait-for.js';
+import { recordEvents } from '../../support/assertions/outcomes.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { type NestFixture, type Platform } from '../support/nest-fixture.js';
 
 type AnyResponse = ServerResponse | { raw: ServerResponse; hijack(): void };

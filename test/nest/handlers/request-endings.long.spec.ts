@@ -7,8 +7,8 @@ import type { ExecutionContext } from '@nestjs/common';
 import { ExternalContextCreator } from '@nestjs/core';
 import { IdempotentHandler, Locked, LockedHandler } from 'nestjs-redis-lock';
 import { finalize } from 'rxjs';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { NestFixture } from '../support/nest-fixture.js';
 import { CONNECTED, SERVINGS } from './servings.js';
 

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import type { LockTimeoutError } from 'nestjs-redis-lock';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 import { ReportController, startReports } from './report-app.js';
 

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { applyDecorators, Controller, Post, SetMetadata, type Type } from '@nestjs/common';
 import { FencedHandler, Idempotent, IdempotentHandler, Locked, LockedHandler } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 // These set the metadata and add the methods as `@TsRest` and `@TsRestHandler` of @ts-rest/nest 3.52 do.

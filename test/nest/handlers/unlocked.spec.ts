@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { Controller, Get, HttpException, Sse, StreamableFile } from '@nestjs/common';
 import { of, type Observable } from 'rxjs';
 import { Readable } from 'node:stream';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
 @Controller()

@@ -15,7 +15,7 @@ import {
   type RedisLockModuleOptions,
 } from 'nestjs-redis-lock';
 import { NestFixture } from '../support/nest-fixture.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 
 @Injectable()
 class Jobs {

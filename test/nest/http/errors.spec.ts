@@ -20,10 +20,10 @@ import {
   LockService,
   type LockError,
 } from 'nestjs-redis-lock';
-import { freePort } from '../../../testkit/servers/index.mjs';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred } from '../../support/wait-for.js';
+import { freePort } from '../../../testkit/servers/index.ts';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { locksOf, NestFixture, PLATFORMS, type ServerSetup } from '../support/nest-fixture.js';
 import { ApplicationConfig } from '@nestjs/core';
 

@@ -4,7 +4,7 @@ import { Controller, Post, Scope } from '@nestjs/common';
 import { MessagePattern, type ClientProxy } from '@nestjs/microservices';
 import { lastValueFrom, toArray } from 'rxjs';
 import { InlineInterceptor, runInterceptorsInline } from '../../../libs/redis-lock/src/nest/http/inline-interceptor.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { microservice } from '../entry-points/microservice.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 

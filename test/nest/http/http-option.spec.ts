@@ -2,8 +2,8 @@ import { expect, test } from '@jest/globals';
 import { Controller, Get, Param, Post } from '@nestjs/common';
 import { currentLock, LockedHandler, LockHttpException, LockBusyError } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
-import { rejection, timed } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection, timed } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
 @Controller()

@@ -16,8 +16,8 @@ import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-con
 import { LockBusyError, RedisLockModule } from 'nestjs-redis-lock';
 import { concat, lastValueFrom, map, of, tap, timer, type Observable } from 'rxjs';
 import { InlineInterceptor, runInterceptorsInline } from '../../../libs/redis-lock/src/nest/http/inline-interceptor.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
 // oxlint-disable-next-line typescript/unbound-method

@@ -5,7 +5,7 @@ import { expect, jest, test } from '@jest/globals';
 import { applyDecorators, Controller, Post, StreamableFile } from '@nestjs/common';
 import { IdempotentHandler, Locked, LockedHandler, LockService } from 'nestjs-redis-lock';
 import { mergeMap } from 'rxjs';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { piped } from '../idempotent/one-route.js';
 import { NestFixture } from '../support/nest-fixture.js';
 

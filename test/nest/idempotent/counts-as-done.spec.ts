@@ -14,9 +14,9 @@ import {
   take,
   type OperatorFunction,
 } from 'rxjs';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 import { oneRoute, piped, type Reply } from './one-route.js';
 

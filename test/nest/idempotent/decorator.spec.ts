@@ -14,8 +14,8 @@ import {
 import { attachLocks, RecordingLockService } from 'nestjs-redis-lock/testing';
 import { Observable, of } from 'rxjs';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
-import { recordEvents, rejection, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { recordEvents, rejection, thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 
 interface Payment {
   id: number;

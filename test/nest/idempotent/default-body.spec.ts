@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 
 jest.unstable_mockModule('../../../libs/redis-lock/src/nest/nest-version.js', () => ({ IS_NEST_11: true }));
-const { describeWithRedis } = await import('../../support/redis.js');
+const { describeWithRedis } = await import('../../support/servers/redis.js');
 const { NestFixture } = await import('../support/nest-fixture.js');
 const { oneRoute } = await import('./one-route.js');
 

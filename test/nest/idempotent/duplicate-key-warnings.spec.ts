@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { Idempotent, LockDefaults, Locked } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 class Orders {

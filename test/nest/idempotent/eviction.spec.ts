@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
 import { Idempotent } from 'nestjs-redis-lock';
-import { CACHE, EVICTING, overfill } from '../../support/full-cache.js';
-import { rejection } from '../../support/outcomes.js';
-import { pass } from '../../support/queue.js';
-import { describeWithRedisServer, newRedis } from '../../support/redis.js';
+import { CACHE, EVICTING, overfill } from '../../support/servers/full-cache.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { pass } from '../../support/inspecting/queue.js';
+import { describeWithRedisServer, newRedis } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 import { oneRoute } from './one-route.js';
 

@@ -3,9 +3,9 @@ import { Controller, Post, BadRequestException, HttpException, Res } from '@nest
 import { IdempotentHandler, LockArgumentError } from 'nestjs-redis-lock';
 import { NestFixture, PLATFORMS, type Platform } from '../support/nest-fixture.js';
 import type { TestResponse, TestServer } from '../support/test-server.js';
-import { thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { Bank, PaymentController, KEY, replayedFields } from './payments.js';
 
 describeWithRedis('@IdempotentHandler', () => {

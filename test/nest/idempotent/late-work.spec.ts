@@ -9,7 +9,7 @@ import { describe, expect, jest, test } from '@jest/globals';
 import { StreamableFile } from '@nestjs/common';
 import compression from 'compression';
 import { map, raceWith, Subject, take } from 'rxjs';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 import { oneRoute, piped, type Reply } from './one-route.js';
 import { post, raw, retry, retryAfterTimeout, TIMEOUTS, type Step } from './timed-out-route.js';

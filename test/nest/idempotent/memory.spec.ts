@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { GoneException } from '@nestjs/common';
 import { currentLock } from 'nestjs-redis-lock';
-import { gc } from '../../support/collect-garbage.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { gc } from '../../support/assertions/collect-garbage.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { NestFixture } from '../support/nest-fixture.js';
 import { oneRoute } from './one-route.js';
 

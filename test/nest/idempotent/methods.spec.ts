@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { All, Controller, Get, HttpCode, StreamableFile } from '@nestjs/common';
 import { IdempotentHandler } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 import type { TestResponse } from '../support/test-server.js';
 

@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, jest, test } from '@jest/globals';
 import { Catch, RequestTimeoutException } from '@nestjs/common';
 import compression from 'compression';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 import { ENDING_FILTER, raw, retryAfterTimeout, TIMEOUTS, type Step, type Timeout } from './timed-out-route.js';
 

@@ -3,8 +3,8 @@ import { Controller, Header, Post, type INestApplication } from '@nestjs/common'
 import type { ServerResponse } from 'node:http';
 import { IdempotentHandler } from 'nestjs-redis-lock';
 import { delayWhen, from, map, pipe, retry, tap, type OperatorFunction } from 'rxjs';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 type Configure = (app: INestApplication) => unknown;

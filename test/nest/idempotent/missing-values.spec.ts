@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { Controller, Post, type Type } from '@nestjs/common';
 import { Idempotent, IdempotentHandler, lockKey } from 'nestjs-redis-lock';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, type ServerSetup } from '../support/nest-fixture.js';
 
 type Id = string | null | undefined;

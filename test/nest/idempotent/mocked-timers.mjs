@@ -6,7 +6,7 @@ import { mock } from 'node:test';
 import timers from 'node:timers/promises';
 import { Controller, Get } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 /** @type {{ setup: string, connection: string, prefix: string }} */
 const { setup, connection, prefix } = JSON.parse(process.argv[2] ?? '');

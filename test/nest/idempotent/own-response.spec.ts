@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { Controller, Headers, Next, Post, Res } from '@nestjs/common';
 import { Context, Info, Mutation } from '@nestjs/graphql';
 import { Idempotent, IdempotentHandler, Locked } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
 interface Reply {

@@ -22,7 +22,7 @@ import { currentLock, IdempotentHandler, LockService } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { map, of, type Observable } from 'rxjs';
 import type { TestResponse } from '../support/test-server.js';
-import type { Deferred } from '../../support/wait-for.js';
+import type { Deferred } from '../../support/time/wait-for.js';
 
 /** The members that Express and Fastify responses have in common. */
 interface Reply {

@@ -12,7 +12,7 @@ import * as express from '@nestjs/platform-express';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import * as fastify from '@nestjs/platform-fastify/multipart';
 import { retry } from 'rxjs';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, PLATFORMS, type ModuleSetup } from '../support/nest-fixture.js';
 import type { TestResponse, TestServer } from '../support/test-server.js';
 import { oneRoute, piped } from './one-route.js';

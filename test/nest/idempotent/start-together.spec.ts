@@ -11,10 +11,10 @@ import {
 import { createContextKey, ROOT_CONTEXT } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { currentLock, LockedHandler, LockService } from 'nestjs-redis-lock';
-import { ChildProcess } from '../../support/child-process.js';
-import { connected } from '../../support/connected.js';
-import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
-import { deferred } from '../../support/wait-for.js';
+import { ChildProcess } from '../../support/processes/child-process.js';
+import { connected } from '../../support/time/connected.js';
+import { describeWithRedis, sharedRedisUrl } from '../../support/servers/redis.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { ClsModule } from '../../transactions/support/cls.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 import type { TestServer } from '../support/test-server.js';

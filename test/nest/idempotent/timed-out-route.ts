@@ -4,7 +4,7 @@ import type { ServerResponse } from 'node:http';
 import { RequestTimeoutException, UseGuards } from '@nestjs/common';
 import type { ExceptionFilter, ExecutionContext, HttpException } from '@nestjs/common';
 import { Subject, takeUntil, tap } from 'rxjs';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import type { NestFixture, Platform } from '../support/nest-fixture.js';
 import type { TestResponse, TestServer } from '../support/test-server.js';
 import { oneRoute, piped, type Reply } from './one-route.js';

@@ -14,8 +14,8 @@ import {
   type RevocationReason,
   type Election,
 } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 

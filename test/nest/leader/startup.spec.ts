@@ -2,8 +2,8 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { Module } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { Leader, LockService, RedisLockModule } from 'nestjs-redis-lock';
-import { sleep } from '../../support/link.js';
-import { advanceUntilSettled } from '../../support/no-time.js';
+import { sleep } from '../../support/doubles/link.js';
+import { advanceUntilSettled } from '../../support/time/no-time.js';
 import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 beforeEach(() => void jest.useFakeTimers({ now: 0, doNotFake: ['nextTick'] }));

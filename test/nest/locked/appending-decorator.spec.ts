@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
 import { currentLock, Locked } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 type Method = (...args: unknown[]) => Promise<void>;

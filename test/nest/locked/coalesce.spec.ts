@@ -11,10 +11,10 @@ import {
 } from 'nestjs-redis-lock';
 import { attachLocks, makeBusy, makeLost, RecordingLockService } from 'nestjs-redis-lock/testing';
 import { Observable } from 'rxjs';
-import { OtelSdk } from '../../otel/otel-sdk.js';
-import { rejection, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { OtelSdk } from '../../monitoring/otel-sdk.js';
+import { rejection, thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { locksOf, NestFixture, shuttingDown } from '../support/nest-fixture.js';
 
 /** The state that all nodes share: a database with the token, and the provider that renews it. */

@@ -16,8 +16,8 @@ import {
 import { Reflector } from '@nestjs/core';
 import { currentLock, Locked } from 'nestjs-redis-lock';
 import 'reflect-metadata';
-import { recordEvents } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { recordEvents } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
 const Role = (role: string): MethodDecorator => SetMetadata('role', role);

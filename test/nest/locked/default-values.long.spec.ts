@@ -3,8 +3,8 @@ import { expect, test } from '@jest/globals';
 import type { Type } from '@nestjs/common';
 import { currentLock, Locked, lockKey } from 'nestjs-redis-lock';
 import { typeCheck } from '../../docs/type-check.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 type Key = Parameters<typeof Locked>[0];

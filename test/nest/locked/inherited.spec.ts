@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { Controller, Get, Injectable, Param, Scope } from '@nestjs/common';
 import { currentLock, Locked, LockArgumentError, LockBusyError, LockedHandler } from 'nestjs-redis-lock';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 /** Returns those of the keys that the caller holds. */

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
 import { currentLock, Idempotent, Locked, LockArgumentError, lockKey } from 'nestjs-redis-lock';
-import { rejection, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection, thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 interface Order {

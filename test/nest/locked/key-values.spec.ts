@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
 import { currentLock, Locked, LockArgumentError, LockBusyError, lockKey } from 'nestjs-redis-lock';
-import { recordEvents, rejection, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { recordEvents, rejection, thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
 interface User {

@@ -11,8 +11,8 @@ import {
   LockedHandler,
   lockKey,
 } from 'nestjs-redis-lock';
-import { recordEvents, rejection, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { recordEvents, rejection, thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
 @Injectable()

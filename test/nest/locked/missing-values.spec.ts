@@ -18,8 +18,8 @@ import {
   Locked,
   LockedHandler,
 } from 'nestjs-redis-lock';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
 /** Sets a user whose id is an empty string. */

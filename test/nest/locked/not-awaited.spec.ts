@@ -3,8 +3,8 @@ import { Controller, Injectable, Post } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import { LockArgumentError, Locked, LockedHandler } from 'nestjs-redis-lock';
 import { BehaviorSubject, firstValueFrom, Observable } from 'rxjs';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred } from '../../support/wait-for.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
 type Work = () => unknown;

@@ -2,8 +2,8 @@ import { expect, test } from '@jest/globals';
 import { ConflictException, Injectable } from '@nestjs/common';
 import { Locked, LockArgumentError, LockTimeoutError, type BusyCall } from 'nestjs-redis-lock';
 import { lastValueFrom, of, toArray, type Observable } from 'rxjs';
-import { rejection, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection, thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
 const seen: BusyCall[] = [];

@@ -2,9 +2,9 @@ import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
 import { currentLock, Locked, LockArgumentError, LockBusyError } from 'nestjs-redis-lock';
 import { NestFixture } from '../support/nest-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, type Deferred } from '../../support/wait-for.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, type Deferred } from '../../support/time/wait-for.js';
 
 const settings = { uploads: 1 };
 

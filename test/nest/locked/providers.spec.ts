@@ -6,8 +6,8 @@ import { currentLock, isLockError, Locked, LockedHandler, LockService } from 'ne
 import { attachLocks } from 'nestjs-redis-lock/testing';
 import { firstValueFrom } from 'rxjs';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
-import { recordEvents, rejection } from '../../support/outcomes.js';
-import { describeWithRedis, uniquePrefix } from '../../support/redis.js';
+import { recordEvents, rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, uniquePrefix } from '../../support/servers/redis.js';
 import { microservice, TRANSPORTS } from '../entry-points/microservice.js';
 
 const service = uniquePrefix();

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { Controller, Get, Injectable, Param } from '@nestjs/common';
 import { currentLock, Locked, LockBusyError } from 'nestjs-redis-lock';
-import { recordEvents, rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred } from '../../support/wait-for.js';
+import { recordEvents, rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 import { Overlap } from '../support/overlap.js';
 

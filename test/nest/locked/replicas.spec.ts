@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
 import { LockDefaults, Locked, LockedHandler, LockService, RedisLockModule } from 'nestjs-redis-lock';
-import { startRedis, type RedisServer } from '../../../testkit/servers/index.mjs';
-import { askPatiently } from '../../../testkit/topologies/ask.mjs';
-import { connected } from '../../support/connected.js';
-import { describeWithRedisServer, newRedis } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { startRedis, type RedisServer } from '../../../testkit/servers/index.ts';
+import { askPatiently } from '../../../testkit/topologies/ask.ts';
+import { connected } from '../../support/time/connected.js';
+import { describeWithRedisServer, newRedis } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 @Injectable()

@@ -3,8 +3,8 @@ import { Controller, Injectable, Post } from '@nestjs/common';
 import { currentLock, Locked, LockArgumentError, LockedHandler, lockKey } from 'nestjs-redis-lock';
 import { attachLocks, RecordingLockService } from 'nestjs-redis-lock/testing';
 import { from, lastValueFrom, type Observable } from 'rxjs';
-import { rejection, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection, thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
 @Injectable()

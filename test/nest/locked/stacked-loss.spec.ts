@@ -3,8 +3,8 @@ import { expect, jest, test } from '@jest/globals';
 import { applyDecorators, Controller, Post } from '@nestjs/common';
 import { Idempotent, Locked, LockedHandler, type LockService } from 'nestjs-redis-lock';
 import { defer, lastValueFrom, type Observable } from 'rxjs';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
 describeWithRedis('A method whose first lock is lost during the wait for its second', () => {

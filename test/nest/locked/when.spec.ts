@@ -10,8 +10,8 @@ import {
   type LockError,
 } from 'nestjs-redis-lock';
 import { lastValueFrom, Observable, toArray } from 'rxjs';
-import { recordEvents, rejection, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { recordEvents, rejection, thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
 const cause = new TypeError('order is undefined');

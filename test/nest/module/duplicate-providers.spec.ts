@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { Inject, Module, Optional, type DynamicModule, type Provider, type Type } from '@nestjs/common';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { CronLocked, Leader } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, type ModuleSetup } from '../support/nest-fixture.js';
 
 class Mailer {}

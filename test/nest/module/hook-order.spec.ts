@@ -5,8 +5,8 @@ import { ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
 import { Test, type TestingModuleBuilder } from '@nestjs/testing';
 import { CronJob } from 'cron';
 import { CronLocked, LockService, RedisLockModule } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred } from '../../support/wait-for.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { locksOf, NestFixture, shuttingDown } from '../support/nest-fixture.js';
 
 @Module({})

@@ -7,8 +7,8 @@ import { CronLocked, currentTask, holdLocksUntilCommit, Leader, LockService } fr
 import { attachLocks } from 'nestjs-redis-lock/testing';
 import { types } from 'node:util';
 import { DataSource } from 'typeorm';
-import { describeWithMariadb, describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { describeWithMariadb, describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { addInvoice, DatabaseFixture } from '../../transactions/support/database.js';
 import { NestFixture } from '../support/nest-fixture.js';
 import { ClientCore } from '../../../libs/redis-lock/src/client/client-core.js';

@@ -10,8 +10,8 @@ import {
   type RedisLockOptionsFactory,
 } from 'nestjs-redis-lock';
 import { Test } from '@nestjs/testing';
-import { rejection, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis, newRedis, redisOptions, sharedRedisUrl } from '../../support/redis.js';
+import { rejection, thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, newRedis, redisOptions, sharedRedisUrl } from '../../support/servers/redis.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 import { Overlap } from '../support/overlap.js';
 

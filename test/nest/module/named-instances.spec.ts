@@ -16,8 +16,8 @@ import {
   RedisLockModule,
 } from 'nestjs-redis-lock';
 import { attachLocks, RecordingLockService } from 'nestjs-redis-lock/testing';
-import { rejection, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
+import { rejection, thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, sharedRedisUrl } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 const INSTANCE = { instance: 'payments' };

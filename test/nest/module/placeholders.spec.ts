@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { Body, Controller, Headers, Param, Post, type Type } from '@nestjs/common';
 import { currentLock, FencedHandler, Idempotent, IdempotentHandler, Locked, LockedHandler } from 'nestjs-redis-lock';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 const DECORATORS = { Locked, Idempotent, LockedHandler, IdempotentHandler, FencedHandler };

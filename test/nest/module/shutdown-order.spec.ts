@@ -9,16 +9,16 @@ import { Test } from '@nestjs/testing';
 import { SubscribeMessage, WebSocketGateway } from '@nestjs/websockets';
 import { Queue, type Job } from 'bullmq';
 import { getLockServiceToken, Locked, LockShutdownError, RedisLockModule, type LockService } from 'nestjs-redis-lock';
-import { outcomeOf } from '../../support/memory-fixture.js';
-import { recordEvents, rejection } from '../../support/outcomes.js';
+import { outcomeOf } from '../../support/fixtures/memory-fixture.js';
+import { recordEvents, rejection } from '../../support/assertions/outcomes.js';
 import {
   describeWithRedis,
   LONG_COMMAND_TIMEOUT,
   redisOptions,
   sharedRedisUrl,
   uniquePrefix,
-} from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+} from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { microservice } from '../entry-points/microservice.js';
 import { gateway } from '../entry-points/sockets.js';
 import { locksOf, NestFixture, shuttingDown } from '../support/nest-fixture.js';

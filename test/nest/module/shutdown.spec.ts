@@ -5,10 +5,10 @@ import { NestFactory } from '@nestjs/core';
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { startRedis } from '../../../testkit/servers/index.mjs';
-import { recordEvents, rejection } from '../../support/outcomes.js';
-import { describeWithRedis, describeWithRedisServer, newRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { startRedis } from '../../../testkit/servers/index.ts';
+import { recordEvents, rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, describeWithRedisServer, newRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { locksOf, NestFixture, PLATFORMS, shuttingDown } from '../support/nest-fixture.js';
 
 @Injectable()

@@ -9,7 +9,7 @@ import {
   lockKey,
   RedisLockModule,
 } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 @Injectable()

@@ -7,10 +7,10 @@ import { Test } from '@nestjs/testing';
 import { CronJob } from 'cron';
 import { CronLocked, Leader, LockService, RedisLockModule } from 'nestjs-redis-lock';
 import { LockDashboardModule } from 'nestjs-redis-lock/dashboard';
-import { Network } from '../../../testkit/network/network.mjs';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { Network } from '../../../testkit/network/network.ts';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { Logs } from '../support/nest-fixture.js';
 import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 

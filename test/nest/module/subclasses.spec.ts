@@ -5,7 +5,7 @@ import { MessagePattern } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
 import { SubscribeMessage } from '@nestjs/websockets';
 import { CronLocked, FencedHandler, Idempotent, IdempotentHandler, Locked, LockedHandler } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 /** Each decorator, with the key that another node holds to keep the method from running. */

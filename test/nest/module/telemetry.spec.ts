@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { Body, Controller, Headers, Injectable, Post } from '@nestjs/common';
 import { CronLocked, IdempotentHandler, lockKey, LockDefaults, Locked, LockedHandler } from 'nestjs-redis-lock';
-import { RecordedTelemetry } from '../../support/recorded-telemetry.js';
+import { RecordedTelemetry } from '../../support/doubles/recorded-telemetry.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 @Injectable()

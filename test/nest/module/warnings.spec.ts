@@ -23,8 +23,8 @@ import {
   type Duration,
 } from 'nestjs-redis-lock';
 import { BehaviorSubject, firstValueFrom, lastValueFrom, Observable, take } from 'rxjs';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
 @Injectable()

@@ -2,8 +2,8 @@ import { expect, test } from '@jest/globals';
 import { Injectable, Module, type OnApplicationBootstrap, type OnModuleInit } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { currentLock, Locked, LockService } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred } from '../../support/wait-for.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 @Injectable()

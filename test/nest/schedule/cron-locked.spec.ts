@@ -10,10 +10,10 @@ import {
   LockService,
   type LockEvents,
 } from 'nestjs-redis-lock';
-import { freePort } from '../../../testkit/servers/index.mjs';
-import { recordEvents, thrownBy } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { freePort } from '../../../testkit/servers/index.ts';
+import { recordEvents, thrownBy } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 /** Notes the ticks that ran on this node, that it found taken, and that it reported as missed. */

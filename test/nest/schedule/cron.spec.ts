@@ -2,10 +2,10 @@ import { expect, test } from '@jest/globals';
 import { Injectable, type ModuleMetadata } from '@nestjs/common';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nestjs/schedule';
 import { CronLocked, currentLock, Locked } from 'nestjs-redis-lock';
-import { connected } from '../../support/connected.js';
-import { recordEvents } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { connected } from '../../support/time/connected.js';
+import { recordEvents } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
 /** A schedule that doesn't fire during a test. The tests fire the jobs manually. */

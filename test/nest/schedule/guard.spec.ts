@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { CronJob, CronTime } from 'cron';
 import { currentLock, currentTask, type LockClient } from 'nestjs-redis-lock';
-import { withFrozenClock } from '../../support/frozen-clock.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { aborted, recordEvents, rejection } from '../../support/outcomes.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { withFrozenClock } from '../../support/time/frozen-clock.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { aborted, recordEvents, rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 
 describeWithRedis('guard', () => {
   const fixture = LockFixture.use();

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { CronLocked, currentTask, LockService, RedisLockModule } from 'nestjs-redis-lock';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 /** A pause that can cost a tick: a cooldown of a whole period ends 500 ms before the next one. */
 const STALL_MS = 400;

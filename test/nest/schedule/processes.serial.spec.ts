@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { clockOffsetEnv, forgetSharedClock } from '../../../testkit/servers/clock-offset.mjs';
-import type { ChildProcess } from '../../support/child-process.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithFaketime } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { clockOffsetEnv, forgetSharedClock } from '../../../testkit/servers/clock-offset.ts';
+import type { ChildProcess } from '../../support/processes/child-process.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithFaketime } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 const NODE = new URL('./node.mjs', import.meta.url);
 /** The number of ticks to observe for each of the two tasks, in each of the two groups of nodes. */

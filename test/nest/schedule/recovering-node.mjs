@@ -2,7 +2,7 @@
 import { NestFactory } from '@nestjs/core';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { CronLocked, currentLock, currentTask, LockService, RedisLockModule } from 'nestjs-redis-lock';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 const { url, prefix, schedule, ttl, hangs } = JSON.parse(process.argv[2] ?? '{}');
 

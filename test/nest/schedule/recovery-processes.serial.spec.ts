@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { clockOffsetEnv, forgetSharedClock } from '../../../testkit/servers/clock-offset.mjs';
-import type { ChildProcess, ChildEvent } from '../../support/child-process.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithFaketime } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { clockOffsetEnv, forgetSharedClock } from '../../../testkit/servers/clock-offset.ts';
+import type { ChildProcess, ChildEvent } from '../../support/processes/child-process.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithFaketime } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 const NODE = new URL('./recovering-node.mjs', import.meta.url);
 const HOUR = 3_600_000;

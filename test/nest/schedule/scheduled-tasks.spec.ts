@@ -4,9 +4,9 @@ import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nes
 import type { TestingModule } from '@nestjs/testing';
 import { CronTime } from 'cron';
 import { CronLocked, currentLock, RedisLockModule } from 'nestjs-redis-lock';
-import { recordEvents } from '../../support/outcomes.js';
-import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
-import { leftOf, waitFor } from '../../support/wait-for.js';
+import { recordEvents } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, sharedRedisUrl } from '../../support/servers/redis.js';
+import { leftOf, waitFor } from '../../support/time/wait-for.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
 describeWithRedis('A scheduled task', () => {

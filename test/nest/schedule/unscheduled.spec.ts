@@ -4,7 +4,7 @@ import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout, type CronOptions } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { CronLocked, MemoryLockStore, type CronLockedOptions } from 'nestjs-redis-lock';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { locksOf, NestFixture, type ModuleSetup } from '../support/nest-fixture.js';
 
 @Injectable()

@@ -11,10 +11,10 @@ import {
   type RedisLockModuleOptions,
 } from 'nestjs-redis-lock';
 import { detailsOf } from '../../../libs/redis-lock/src/shared/lock.errors.js';
-import { ClientFixture } from '../../support/client-fixture.js';
-import { newRedis, LONG_COMMAND_TIMEOUT, sharedRedisUrl } from '../../support/redis.js';
-import { isTaskRecord } from '../../support/task-records.js';
-import { leftOf, waitFor } from '../../support/wait-for.js';
+import { ClientFixture } from '../../support/fixtures/client-fixture.js';
+import { newRedis, LONG_COMMAND_TIMEOUT, sharedRedisUrl } from '../../support/servers/redis.js';
+import { isTaskRecord } from '../../support/inspecting/task-records.js';
+import { leftOf, waitFor } from '../../support/time/wait-for.js';
 import { TestServer } from './test-server.js';
 
 export type Platform = 'express' | 'fastify';

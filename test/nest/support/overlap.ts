@@ -1,5 +1,5 @@
 import { setImmediate as turn } from 'node:timers/promises';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 /** Counts how many callers are inside a section at the same time. */
 export class Overlap {

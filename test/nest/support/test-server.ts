@@ -2,7 +2,7 @@ import type { INestApplication } from '@nestjs/common';
 import { LockService } from 'nestjs-redis-lock';
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 /** A response whose body has been read completely. */
 export interface TestResponse {

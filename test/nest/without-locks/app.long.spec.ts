@@ -6,10 +6,10 @@ import {
   LONG_COMMAND_TIMEOUT,
   sharedRedisUrl,
   uniquePrefix,
-} from '../../support/redis.js';
+} from '../../support/servers/redis.js';
 import { PLATFORMS } from '../support/nest-fixture.js';
 import { visit, type Setup, type Visit } from './app.js';
-import { emptyDatabase, type TestDatabase } from '../../support/mariadb.js';
+import { emptyDatabase, type TestDatabase } from '../../support/servers/mariadb.js';
 
 const VARIANTS = PLATFORMS.flatMap((platform) =>
   [false, true].map((hasGlobalInterceptor) => ({ platform, hasGlobalInterceptor })),

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { RedisLockModule } from 'nestjs-redis-lock';
-import { freePort } from '../../../testkit/servers/free-port.mjs';
-import { startRedis } from '../../../testkit/servers/index.mjs';
-import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
+import { freePort } from '../../../testkit/servers/free-port.ts';
+import { startRedis } from '../../../testkit/servers/index.ts';
+import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../support/servers/redis.js';
 import { callAll, VARIANTS, type Variant } from './transports.js';
 
 describeWithRedisServer('An app that takes no lock', () => {

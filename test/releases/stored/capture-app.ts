@@ -1,9 +1,9 @@
 import { Redis } from 'ioredis';
 import { createConnection } from 'mysql2/promise';
 import type * as Library from 'nestjs-redis-lock';
-import type { Cleanup } from '../../../testkit/cleanup.mjs';
-import { startMariadb, startRedis } from '../../../testkit/servers/index.mjs';
-import { waitFor } from '../../support/wait-for.js';
+import type { Cleanup } from '../../../testkit/cleanup.ts';
+import { startMariadb, startRedis } from '../../../testkit/servers/index.ts';
+import { waitFor } from '../../support/time/wait-for.js';
 import { LIBRARY, type Checkout } from '../support/checkout.js';
 import { SaleNode } from '../support/sale-node.js';
 import { dumpKeys, dumpTables, writeFixture, type AppFixture } from './fixture.js';

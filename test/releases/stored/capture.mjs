@@ -1,5 +1,5 @@
 // Runs a commit of formats.ts, and writes what it stores to `fixtures`: `node capture.mjs <commit>`.
-import { Cleanup, cleanUpOnSignals } from '../../../testkit/cleanup.mjs';
+import { Cleanup, cleanUpOnSignals } from '../../../testkit/cleanup.ts';
 import './anonymous.mjs';
 import './typescript-hooks.mjs';
 

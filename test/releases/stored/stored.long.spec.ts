@@ -7,16 +7,16 @@ import { createConnection, type Connection, type RowDataPacket } from 'mysql2/pr
 import * as library from 'nestjs-redis-lock';
 import { isCandidateMember } from '../../../libs/redis-lock/src/store/layout.js';
 import { lookScript } from '../../../libs/redis-lock/src/store/redis/scripts/key-contents.js';
-import { Cleanup } from '../../../testkit/cleanup.mjs';
-import { startMariadb, startRedis } from '../../../testkit/servers/index.mjs';
-import { startNodes } from '../../../testkit/topologies/index.mjs';
+import { Cleanup } from '../../../testkit/cleanup.ts';
+import { startMariadb, startRedis } from '../../../testkit/servers/index.ts';
+import { startNodes } from '../../../testkit/topologies/index.ts';
 import {
   describeWithFaketime,
   describeWithMariadbServer,
   LONG_COMMAND_TIMEOUT,
   newRedis,
-} from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+} from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { today } from '../support/checkout.js';
 import { SaleNode } from '../support/sale-node.js';
 import { loadKeys, readFixture, type AppFixture, type LibraryFixture } from './fixture.js';

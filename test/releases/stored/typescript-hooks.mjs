@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { transformFileSync } from '@swc/core';
-import { SWC_OPTIONS } from '../../../testkit/swc-options.mjs';
+import { SWC_OPTIONS } from '../../../testkit/swc-options.ts';
 
 registerHooks({
   resolve(specifier, context, next) {

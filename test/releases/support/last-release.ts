@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { beforeAll } from '@jest/globals';
 import { root } from '../../../testkit/run.mjs';
-import { describeIf } from '../../support/redis.js';
+import { describeIf } from '../../support/servers/redis.js';
 import { BuiltCommit } from './built-commit.js';
 import type { Checkout } from './checkout.js';
 

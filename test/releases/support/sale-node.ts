@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { Child } from '../../../testkit/child.mjs';
-import { clockOffsetEnv, forgetSharedClock } from '../../../testkit/servers/clock-offset.mjs';
+import { Child } from '../../../testkit/child.ts';
+import { clockOffsetEnv, forgetSharedClock } from '../../../testkit/servers/clock-offset.ts';
 import type { Checkout } from './checkout.js';
 
 export interface SaleResponse {

@@ -4,7 +4,7 @@ import type * as Core from '@nestjs/core';
 import type * as Express from '@nestjs/platform-express';
 import { map } from 'rxjs';
 import type * as Dashboard from 'nestjs-redis-lock/dashboard';
-import { deferred } from '../../support/wait-for.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { LIBRARY } from './checkout.js';
 import type { Version } from './versions.js';
 

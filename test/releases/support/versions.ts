@@ -1,10 +1,10 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import type * as Library from 'nestjs-redis-lock';
-import { startRedis, type RedisServer } from '../../../testkit/servers/index.mjs';
-import { startCluster, startNodes } from '../../../testkit/topologies/index.mjs';
-import { newRedis, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { startRedis, type RedisServer } from '../../../testkit/servers/index.ts';
+import { startCluster, startNodes } from '../../../testkit/topologies/index.ts';
+import { newRedis, LONG_COMMAND_TIMEOUT } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { LIBRARY, today, type Checkout } from './checkout.js';
 import { describeLastRelease } from './last-release.js';
 

@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { time } from '../../../libs/redis-lock/src/shared/time.js';
 import { GRANT_CONFIRM_MS, GRANT_LEASE_MS } from '../../../libs/redis-lock/src/store/lock-store.js';
 import { RedisLockStore } from '../../../libs/redis-lock/src/store/redis/redis.store.js';
-import type { RedisServer } from '../../../scripts/simulate/redis/server.mjs';
+import type { RedisServer } from '../../../testkit/simulation/redis/server.ts';
 import type { Kind } from './steps.js';
 import type { Call } from './watched-store.js';
 

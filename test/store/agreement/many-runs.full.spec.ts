@@ -1,6 +1,6 @@
 // For the long suite: some faults take hundreds of runs to show.
 import { expect, test } from '@jest/globals';
-import { runs, timeoutOf, violation } from '../../support/property.js';
+import { runs, timeoutOf, violation } from '../../support/assertions/property.js';
 import { KINDS, storesAgree } from './agreement.js';
 
 const RUNS = 500;

@@ -2,7 +2,7 @@
 import { time } from '../../../libs/redis-lock/src/shared/time.js';
 import { COOLDOWN_FIELD, HANDED_OFF, HANDED_OFF_HOLDER } from '../../../libs/redis-lock/src/store/layout.js';
 import type { LockDescription } from '../../../libs/redis-lock/src/store/lock-store.js';
-import type { RedisServer } from '../../../scripts/simulate/redis/server.mjs';
+import type { RedisServer } from '../../../testkit/simulation/redis/server.ts';
 import { NEVER_ISSUED } from './paired-numbers.js';
 
 export const PREFIX = 'test';

@@ -15,7 +15,7 @@ import * as shares from './broken-shares.js';
 import * as successors from './broken-successors.js';
 import { WithoutJoins } from './partial-stores.js';
 import { Store } from './store.js';
-import { withFakeTimers } from '../../support/no-time.js';
+import { withFakeTimers } from '../../support/time/no-time.js';
 import { opened } from './run-contract.js';
 
 /** Which check a store fails. */

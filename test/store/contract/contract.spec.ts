@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { MemoryLockStore } from 'nestjs-redis-lock/core';
 import { storeContract } from 'nestjs-redis-lock/testing';
-import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
-import { withFakeTimers } from '../../support/no-time.js';
+import { describeWithRedis, sharedRedisUrl } from '../../support/servers/redis.js';
+import { withFakeTimers } from '../../support/time/no-time.js';
 import { redisStore } from './redis-store.js';
 import { opened, testStoreContract } from './run-contract.js';
 

@@ -5,7 +5,7 @@ import { PassThroughLockStore } from '../../../libs/redis-lock/src/store/pass-th
 import { ClaimsToBeFair, PARTIAL_STORES } from './partial-stores.js';
 import { GrantsToEverybody } from './broken-grants.js';
 import { Store } from './store.js';
-import { withFakeTimers } from '../../support/no-time.js';
+import { withFakeTimers } from '../../support/time/no-time.js';
 import { eachCommand, opened } from './run-contract.js';
 
 type NewStore = new () => LockStore;

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import type { LockStore } from 'nestjs-redis-lock/store';
 import type { StoreCheck, StorePart, StoreUnderTest } from 'nestjs-redis-lock/testing';
-import { deferred, type Deferred } from '../../support/wait-for.js';
+import { deferred, type Deferred } from '../../support/time/wait-for.js';
 
 /** How many checks run at a time. They wait most of the time, but each connects anew. */
 const SIDE_BY_SIDE = 12;

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll } from '@jest/globals';
 import { storeContract } from 'nestjs-redis-lock/testing';
-import { findValkeyServer, startRedis, type RedisServer } from '../../../testkit/servers/index.mjs';
-import { describeWithValkey } from '../../support/redis.js';
+import { findValkeyServer, startRedis, type RedisServer } from '../../../testkit/servers/index.ts';
+import { describeWithValkey } from '../../support/servers/redis.js';
 import { redisStore } from './redis-store.js';
 import { opened, testStoreContract } from './run-contract.js';
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { storeContract } from 'nestjs-redis-lock/testing';
-import { startRedis, type RedisServer } from '../../../testkit/servers/index.mjs';
-import { describeWithRedisServer, newRedis } from '../../support/redis.js';
+import { startRedis, type RedisServer } from '../../../testkit/servers/index.ts';
+import { describeWithRedisServer, newRedis } from '../../support/servers/redis.js';
 import { redisStore } from './redis-store.js';
 import { opened, testStoreContract } from './run-contract.js';
 

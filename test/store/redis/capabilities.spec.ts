@@ -2,11 +2,11 @@ import { describe, expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
 import type { Grant } from '../../../libs/redis-lock/src/store/lock-store.js';
 import { RedisLockStore } from '../../../libs/redis-lock/src/store/redis/redis.store.js';
-import { PROFILES, Service, type Profile } from '../../../testkit/network/service-profiles.mjs';
-import { connected } from '../../support/connected.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { PROFILES, Service, type Profile } from '../../../testkit/network/service-profiles.ts';
+import { connected } from '../../support/time/connected.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { slotOf } from '../../../libs/redis-lock/src/store/redis/cluster/hash-slots.js';
 
 const SHARDED = PROFILES['a sharded endpoint'];

@@ -3,13 +3,13 @@ import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
 import type { RedisCredentials } from 'nestjs-redis-lock';
 import { inspect } from 'node:util';
-import { ask } from '../../../testkit/topologies/ask.mjs';
-import { rotatePassword } from '../../support/acl.js';
-import { connected } from '../../support/connected.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { deferred, waitFor } from '../../support/wait-for.js';
+import { ask } from '../../../testkit/topologies/ask.ts';
+import { rotatePassword } from '../../support/servers/acl.js';
+import { connected } from '../../support/time/connected.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { deferred, waitFor } from '../../support/time/wait-for.js';
 
 describeWithRedisServer('Credentials', () => {
   const fixture = LockFixture.use();

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { RESERVED_TOKENS } from 'nestjs-redis-lock/store';
-import { describeWithRedis, newRedis } from '../../support/redis.js';
+import { describeWithRedis, newRedis } from '../../support/servers/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 describeWithRedis('The Redis store', () => {
   const fixture = StoreFixture.use();

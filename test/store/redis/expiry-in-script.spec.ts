@@ -19,7 +19,7 @@ import { shareRenewScript } from '../../../libs/redis-lock/src/store/redis/scrip
 import { releaseScript as redlockRelease } from '../../../libs/redis-lock/src/store/redlock/scripts/release.js';
 import { renewScript as redlockRenew } from '../../../libs/redis-lock/src/store/redlock/scripts/renew.js';
 import { tokenScript } from '../../../libs/redis-lock/src/store/redlock/scripts/token.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
 
 type Call = readonly [script: Omit<Script<never, unknown>, 'args'>, ...args: (string | number)[]];

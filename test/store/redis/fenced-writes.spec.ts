@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { Cluster, type Redis } from 'ioredis';
 import { fencedDel, FencedError, fencedSet, fenceKey, LockArgumentError } from 'nestjs-redis-lock/core';
-import { startCluster } from '../../../testkit/topologies/index.mjs';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedis, describeWithRedisServer, testWithRedisServer } from '../../support/redis.js';
+import { startCluster } from '../../../testkit/topologies/index.ts';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithRedis, describeWithRedisServer, testWithRedisServer } from '../../support/servers/redis.js';
 
 const neverSent = async (): Promise<never> => Promise.reject(new Error('sent'));
 
@@ -18,7 +18,7 @@ describeWithRedis('A fenced write to Redis', () => {
   });
 
   test('is rejected if its holder was stopped past its lease and another holder has written', async () => {
-    const late = fixture.process(new URL('../../support/fenced-writer.mjs', import.meta.url), {
+    const late = fixture.process(new URL('../../support/processes/fenced-writer.mjs', import.meta.url), {
       to: 'redis',
     });
     const { fencingToken } = await late.waitForEvent('holding');

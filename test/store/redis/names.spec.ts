@@ -3,8 +3,8 @@ import { describe, expect, test } from '@jest/globals';
 import { Cluster } from 'ioredis';
 import type { LockClientOptions } from 'nestjs-redis-lock';
 import { tokenCounterKey, physicalKey } from '../../../libs/redis-lock/src/store/redis/physical-key.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 
 describe('The name of a lock in Redis', () => {
   const fromHere = createRequire(import.meta.url);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { queueOf } from '../../support/queue.js';
-import { describeWithRedis } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { queueOf } from '../../support/inspecting/queue.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
 
 describeWithRedis('A plain lock in Redis', () => {

@@ -5,10 +5,10 @@ import { acquireScript } from '../../../libs/redis-lock/src/store/redis/scripts/
 import { inspectScript } from '../../../libs/redis-lock/src/store/redis/scripts/inspect.js';
 import { releaseScript } from '../../../libs/redis-lock/src/store/redis/scripts/release.js';
 import { renewScript } from '../../../libs/redis-lock/src/store/redis/scripts/renew.js';
-import { queueOf } from '../../support/queue.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { queueOf } from '../../support/inspecting/queue.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 
 describeWithRedisServer('The Redis store', () => {
   const fixture = StoreFixture.use();

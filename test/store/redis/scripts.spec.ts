@@ -5,8 +5,8 @@ import { inspectScript } from '../../../libs/redis-lock/src/store/redis/scripts/
 import { releaseScript } from '../../../libs/redis-lock/src/store/redis/scripts/release.js';
 import { renewScript } from '../../../libs/redis-lock/src/store/redis/scripts/renew.js';
 import { shareRenewScript } from '../../../libs/redis-lock/src/store/redis/scripts/shares/renew.js';
-import { startRedis } from '../../../testkit/servers/index.mjs';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { startRedis } from '../../../testkit/servers/index.ts';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
 
 describeWithRedisServer('The Redis store', () => {

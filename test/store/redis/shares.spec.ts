@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { READER, WRITER } from '../../../libs/redis-lock/src/engine/model/shares.js';
-import { queueOf } from '../../support/queue.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { queueOf } from '../../support/inspecting/queue.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
 
 const ONLY_PERMIT = { permits: 1, limit: 1 };

@@ -2,7 +2,7 @@ import type { RedisConnectionSource } from 'nestjs-redis-lock';
 import type { AcquireReply, Share } from 'nestjs-redis-lock/store';
 import { Warnings } from '../../../libs/redis-lock/src/shared/warnings.js';
 import { RedisLockStore } from '../../../libs/redis-lock/src/store/redis/redis.store.js';
-import { LockFixture } from '../../support/lock-fixture.js';
+import { LockFixture } from '../../support/fixtures/lock-fixture.js';
 
 export const MINUTE = 60_000;
 

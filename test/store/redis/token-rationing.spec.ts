@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import type { LockClient, LockOptions } from 'nestjs-redis-lock';
 import { RESERVED_TOKENS, type AcquireCommand } from 'nestjs-redis-lock/store';
 import { READER, WRITER } from '../../../libs/redis-lock/src/engine/model/shares.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
 
 const KINDS: [string, AcquireCommand['share']][] = [

@@ -1,7 +1,7 @@
 import { describe } from '@jest/globals';
 import { storeContract, type StoreUnderTest } from 'nestjs-redis-lock/testing';
 import { RedlockLockStore } from '../../../libs/redis-lock/src/store/redlock/redlock.store.js';
-import { describeWithRedisServer, uniquePrefix } from '../../support/redis.js';
+import { describeWithRedisServer, uniquePrefix } from '../../support/servers/redis.js';
 import { opened, REDLOCK_WITHOUT, testStoreContract } from '../contract/run-contract.js';
 import { RedlockServers } from './servers.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { ChildProcess } from '../../support/child-process.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { ChildProcess } from '../../support/processes/child-process.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 import { RedlockServers } from './servers.js';
 
 describeWithRedisServer('A process that has used Redlock', () => {

@@ -1,7 +1,7 @@
 // A process that acquires and releases locks on several servers, one of which may be dead or hang, and then exits by
 // itself. It doesn't call process.exit, so a leaked timer or socket would keep it alive.
 import { createLockClient } from 'nestjs-redis-lock';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 const { nodes, prefix } = JSON.parse(process.argv[2] ?? '{}');
 

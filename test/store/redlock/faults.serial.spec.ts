@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { LockUnavailableError } from 'nestjs-redis-lock/core';
-import { Network } from '../../../testkit/network/network.mjs';
-import { rejection, timed } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { Network } from '../../../testkit/network/network.ts';
+import { rejection, timed } from '../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { RedlockServers } from './servers.js';
 
 describeWithRedisServer('Redlock with failing servers', () => {

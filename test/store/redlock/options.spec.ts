@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { createLockClient, LockArgumentError, type LockClientOptions } from 'nestjs-redis-lock/core';
-import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { documentedPermissions, makeUser, refusals } from '../../support/servers/acl.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { RedlockServers } from './servers.js';
 
 const url = (port: number): string => `redis://127.0.0.1:${port}`;

@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
-import { startRedis, type RedisServer } from '../../../testkit/servers/index.mjs';
+import { startRedis, type RedisServer } from '../../../testkit/servers/index.ts';
 import { WorkerPool } from '../../campaigns/history/worker-pool.js';
-import { describeWithFaketime, describeWithRedisServer, newRedis, uniquePrefix } from '../../support/redis.js';
-import { leftOf, waitFor } from '../../support/wait-for.js';
+import { describeWithFaketime, describeWithRedisServer, newRedis, uniquePrefix } from '../../support/servers/redis.js';
+import { leftOf, waitFor } from '../../support/time/wait-for.js';
 
 const PROCESSES = 10;
 const LEASES = [500, 900];

@@ -3,10 +3,10 @@ import type { Redis } from 'ioredis';
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
 import { Warnings } from '../../../libs/redis-lock/src/shared/warnings.js';
 import { RedlockLockStore } from '../../../libs/redis-lock/src/store/redlock/redlock.store.js';
-import { startRedis, type RedisServer } from '../../../testkit/servers/index.mjs';
-import { ClientFixture } from '../../support/client-fixture.js';
-import { newRedis, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
-import { leftOf, waitFor } from '../../support/wait-for.js';
+import { startRedis, type RedisServer } from '../../../testkit/servers/index.ts';
+import { ClientFixture } from '../../support/fixtures/client-fixture.js';
+import { newRedis, LONG_COMMAND_TIMEOUT } from '../../support/servers/redis.js';
+import { leftOf, waitFor } from '../../support/time/wait-for.js';
 
 /** Private Redis servers for the tests of one `describe`, with clients and stores that are closed after each test. */
 export class RedlockServers extends ClientFixture {

@@ -1,7 +1,7 @@
 import { expect, jest, test } from '@jest/globals';
 import { CronTime } from 'cron';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { changeSchedules, COOLDOWN_WAS_CUT } from '../../support/change-schedules.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
+import { changeSchedules, COOLDOWN_WAS_CUT } from '../../support/workloads/change-schedules.js';
 import { RedlockServers } from './servers.js';
 import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 

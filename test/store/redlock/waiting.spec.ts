@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import { LockTimeoutError, type LockClient } from 'nestjs-redis-lock/core';
-import { timed } from '../../support/outcomes.js';
-import { inboxOf } from '../../support/queue.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { timed } from '../../support/assertions/outcomes.js';
+import { inboxOf } from '../../support/inspecting/queue.js';
+import { describeWithRedisServer } from '../../support/servers/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
-import { waitFor } from '../../support/wait-for.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { RedlockServers } from './servers.js';
 
 /** Unless it's woken, a waiter would retry only after this long. */

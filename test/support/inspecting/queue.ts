@@ -1,6 +1,6 @@
 import type { LockClient } from 'nestjs-redis-lock';
-import type { RedisFixture } from './redis-fixture.js';
-import { waitFor } from './wait-for.js';
+import type { RedisFixture } from '../fixtures/redis-fixture.js';
+import { waitFor } from '../time/wait-for.js';
 
 /** The members that wait for a key in Redis, in their order. */
 export async function queueOf(fixture: RedisFixture, key: string): Promise<string[]> {

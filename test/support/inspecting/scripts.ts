@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-const store = join(import.meta.dirname, '../../libs/redis-lock/src/store');
+const store = join(import.meta.dirname, '../../../libs/redis-lock/src/store');
 
 /** The digests of the library's scripts in a store folder and its subfolders. */
 export async function digestsIn(folder: string): Promise<string[]> {

@@ -1,5 +1,5 @@
-import { randomOf } from '../../../testkit/campaign/plan.mjs';
-import { SEED } from '../seed.js';
+import { randomOf } from '../../../testkit/campaign/plan.ts';
+import { SEED } from '../assertions/seed.js';
 
 // Each spec draws the same numbers on every run, including the library's jitter. Unique names need node:crypto.
 Math.random = randomOf(SEED);

@@ -4,8 +4,8 @@ import {
   deleteKeys,
   GivenServerError,
   queryServer,
-} from '../../../testkit/servers/given-servers.mjs';
-import { findRedisServer, startRedis } from '../../../testkit/servers/index.mjs';
+} from '../../../testkit/servers/given-servers.ts';
+import { findRedisServer, startRedis } from '../../../testkit/servers/index.ts';
 
 /** @typedef {typeof globalThis & { leaveSharedRedis?: () => Promise<void> }} Shared */
 

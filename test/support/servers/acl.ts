@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
-import type { RedisServer } from '../../testkit/servers/index.mjs';
+import type { RedisServer } from '../../../testkit/servers/index.ts';
 
 /** The Redis user's permissions from docs/redis-setups.md, adapted to another prefix than `lock`. */
 export function documentedPermissions(prefix: string): string[] {
-  const page = readFileSync(new URL('../../docs/redis-setups.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/redis-setups.md', import.meta.url), 'utf8');
   const [, rights = ''] = /ACL SETUSER locks on >password (.*)/.exec(page) ?? [];
   return rights.replaceAll('lock:*', `${prefix}:*`).split(' ');
 }

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { queryServer } from '../../testkit/servers/given-servers.mjs';
-import { findMariadb, startMariadb } from '../../testkit/servers/index.mjs';
+import { queryServer } from '../../../testkit/servers/given-servers.ts';
+import { findMariadb, startMariadb } from '../../../testkit/servers/index.ts';
 
 export interface TestDatabase {
   readonly url: string;

@@ -8,7 +8,7 @@ import {
   findPrometheus,
   findRedisServer,
   findValkeyServer,
-} from '../../testkit/servers/index.mjs';
+} from '../../../testkit/servers/index.ts';
 
 /** The Redis that all tests share; see `uniquePrefix`. A test that harms its server starts one of its own. */
 export function sharedRedisUrl(): string {

@@ -1,7 +1,7 @@
 import { withFrozenClock } from './frozen-clock.js';
-import type { RedisFixture } from './redis-fixture.js';
-import { rejection } from './outcomes.js';
-import { inboxOf, untilQueued } from './queue.js';
+import type { RedisFixture } from '../fixtures/redis-fixture.js';
+import { rejection } from '../assertions/outcomes.js';
+import { inboxOf, untilQueued } from '../inspecting/queue.js';
 import { waitFor } from './wait-for.js';
 
 /**

@@ -1,4 +1,4 @@
-import { time } from '../../libs/redis-lock/src/shared/time.js';
+import { time } from '../../../libs/redis-lock/src/shared/time.js';
 
 /** A process takes 1 s to start, and ten times as long on a busy machine. */
 const TIMEOUT_MS = 30_000;

@@ -1,8 +1,8 @@
 import { setTimeout as realSleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { connected } from '../connected.js';
-import { rejection, timed } from '../outcomes.js';
-import { callsOf } from '../queue.js';
+import { connected } from '../time/connected.js';
+import { rejection, timed } from '../assertions/outcomes.js';
+import { callsOf } from '../inspecting/queue.js';
 import { VirtualFixture } from './virtual-fixture.js';
 
 describe.each(['redis', 'redlock', 'memory'] as const)('Virtual time on %s', (backend) => {

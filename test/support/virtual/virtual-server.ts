@@ -1,7 +1,7 @@
-import { refuse, refuseAny } from '../../../scripts/simulate/redis/refusals.mjs';
-import { RedisServer, type Arg, type Subscriber } from '../../../scripts/simulate/redis/server.mjs';
-import { CommandLog, type Command } from '../command-log.js';
-import type { PlainRedis } from '../redis-fixture.js';
+import { refuse, refuseAny } from '../../../testkit/simulation/redis/refusals.ts';
+import { RedisServer, type Arg, type Subscriber } from '../../../testkit/simulation/redis/server.ts';
+import { CommandLog, type Command } from '../inspecting/command-log.js';
+import type { PlainRedis } from '../fixtures/redis-fixture.js';
 import { newMachine, type VirtualClock } from './virtual-clock.js';
 
 const NOBODY: Subscriber = { hear: () => undefined };

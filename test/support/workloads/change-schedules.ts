@@ -1,6 +1,6 @@
 import { CronTime } from 'cron';
 import type { Duration, LockClient } from 'nestjs-redis-lock';
-import { coreOf } from '../../libs/redis-lock/src/client/core-of.js';
+import { coreOf } from '../../../libs/redis-lock/src/client/core-of.js';
 
 /** What {@link changeSchedules} returns on a store that shortens a cooldown, and never extends one. */
 export const COOLDOWN_WAS_CUT = { intervals: ['ran', undefined, undefined], tenthsOfAnHour: 9, cron: 'ran' };

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { describeWithMariadb, describeWithRedis } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { describeWithMariadb, describeWithRedis } from '../../support/servers/redis.js';
+import { waitFor } from '../../support/time/wait-for.js';
 import { DatabaseFixture } from '../support/database.js';
 import { describeOldSnapshots } from './old-snapshot-rules.js';
 import { OrmFixture } from './orm-fixture.js';

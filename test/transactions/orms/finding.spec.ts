@@ -3,7 +3,7 @@ import type { Provider } from '@nestjs/common';
 import { LockArgumentError, LockLostError, LockService, watchTransactions } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { describeWithRedis } from '../../support/redis.js';
+import { describeWithRedis } from '../../support/servers/redis.js';
 import { Service } from './orm-fixture.js';
 
 type Client = { transaction<T>(work: (tx: object) => T): T };

@@ -2,8 +2,8 @@ import { describe, expect, jest, test } from '@jest/globals';
 import { Test } from '@nestjs/testing';
 import { Idempotent, Locked, RedisLockModule, watchTransactions } from 'nestjs-redis-lock';
 import { attachLocks } from 'nestjs-redis-lock/testing';
-import { MemoryFixture } from '../../support/memory-fixture.js';
-import { advanceUntilSettled } from '../../support/no-time.js';
+import { MemoryFixture } from '../../support/fixtures/memory-fixture.js';
+import { advanceUntilSettled } from '../../support/time/no-time.js';
 
 const MINUTE = 60_000;
 

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { hasOrms } from '../../../testkit/orms/index.mjs';
-import { ChildProcess } from '../../support/child-process.js';
-import { describeIf } from '../../support/redis.js';
+import { hasOrms } from '../../../testkit/orms/index.ts';
+import { ChildProcess } from '../../support/processes/child-process.js';
+import { describeIf } from '../../support/servers/redis.js';
 
 // Jest hides ES modules from the library, and a class stays watched. So each case has a process of its own.
 describeIf(hasOrms(), 'ORMs')('In an app of ES modules', () => {

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { Module, Scope } from '@nestjs/common';
 import { LazyModuleLoader, NestFactory } from '@nestjs/core';
 import { createLockClient, LockService, RedisLockModule, watchTransactions } from 'nestjs-redis-lock';
-import { imported } from '../../../testkit/orms/index.mjs';
+import { imported } from '../../../testkit/orms/index.ts';
 import { ORMS_FOLDER } from '../../../testkit/orms/installed.mjs';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 /** @type {string[]} */
 const loaded = [];

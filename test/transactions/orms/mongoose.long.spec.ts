@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { LockLostError } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
-import { hasOrms, mongodb } from '../../../testkit/orms/index.mjs';
-import { findMongodb } from '../../../testkit/servers/index.mjs';
-import { startMongodb, type MongodbServer } from '../../../testkit/servers/mongodb-server.mjs';
+import { hasOrms, mongodb } from '../../../testkit/orms/index.ts';
+import { findMongodb } from '../../../testkit/servers/index.ts';
+import { startMongodb, type MongodbServer } from '../../../testkit/servers/mongodb-server.ts';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { describeIf, describeWithRedis } from '../../support/redis.js';
+import { describeIf, describeWithRedis } from '../../support/servers/redis.js';
 import { describeByHand } from './by-hand-rules.js';
 import { decline, OrmFixture } from './orm-fixture.js';
 import { describeOrmRules } from './orm-rules.js';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { LockTransactionError } from 'nestjs-redis-lock';
-import { rejection } from '../../support/outcomes.js';
-import { deferred } from '../../support/wait-for.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { byHand, elsewhere, type Node, type OrmFixture } from './orm-fixture.js';
 
 /** What holds on MySQL and MariaDB, whose default level is REPEATABLE READ. */

@@ -3,7 +3,7 @@ import type { ModuleMetadata } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { Idempotent, Locked, LockService, type RedisLockModuleOptions } from 'nestjs-redis-lock';
 import { defer, type Observable } from 'rxjs';
-import { ORMS } from '../../../testkit/orms/index.mjs';
+import { ORMS } from '../../../testkit/orms/index.ts';
 import type { NestFixture } from '../../nest/support/nest-fixture.js';
 import { Declined } from '../support/openers.js';
 

@@ -3,7 +3,7 @@ import { Controller, Post, Req, type CallHandler, type ExecutionContext } from '
 import { holdLocks, IdempotentHandler, LockLostError } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { from, lastValueFrom } from 'rxjs';
-import { deferred } from '../../support/wait-for.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { upTo } from '../support/database.js';
 import { Declined } from '../support/openers.js';
 import { decline, elsewhere, type Node, type OrmFixture } from './orm-fixture.js';

@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { Locked, LockLostError } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
-import { hasOrms, imported } from '../../../testkit/orms/index.mjs';
+import { hasOrms, imported } from '../../../testkit/orms/index.ts';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { describeIf, describeWithPostgres, describeWithRedis } from '../../support/redis.js';
-import { deferred } from '../../support/wait-for.js';
+import { describeIf, describeWithPostgres, describeWithRedis } from '../../support/servers/redis.js';
+import { deferred } from '../../support/time/wait-for.js';
 import { DatabaseFixture } from '../support/database.js';
 import { Declined } from '../support/openers.js';
 import { describeByHand } from './by-hand-rules.js';

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { watchTransactions } from 'nestjs-redis-lock';
-import { hasOrms, mongodb } from '../../../testkit/orms/index.mjs';
+import { hasOrms, mongodb } from '../../../testkit/orms/index.ts';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { describeIf, describeWithPostgres, describeWithRedis } from '../../support/redis.js';
+import { describeIf, describeWithPostgres, describeWithRedis } from '../../support/servers/redis.js';
 import { DatabaseFixture } from '../support/database.js';
 import { describeUnwatched } from './unwatched-rules.js';
 import { OrmFixture, Service } from './orm-fixture.js';

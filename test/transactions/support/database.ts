@@ -2,9 +2,9 @@ import { afterAll, beforeAll, beforeEach } from '@jest/globals';
 import type { ModuleMetadata, Provider } from '@nestjs/common';
 import { holdLocksUntilCommit, LockService, type RedisLockModuleOptions } from 'nestjs-redis-lock';
 import { DataSource, EntitySchema, type DataSourceOptions, type EntityManager } from 'typeorm';
-import { startPostgres } from '../../../testkit/servers/index.mjs';
+import { startPostgres } from '../../../testkit/servers/index.ts';
 import type { NestFixture } from '../../nest/support/nest-fixture.js';
-import { emptyDatabase, type TestDatabase } from '../../support/mariadb.js';
+import { emptyDatabase, type TestDatabase } from '../../support/servers/mariadb.js';
 
 /** No unique index, so only a lock keeps two invoices from getting one number. */
 export const Invoice = new EntitySchema<{ id: number; number: number }>({

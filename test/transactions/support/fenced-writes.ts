@@ -2,13 +2,13 @@ import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globa
 import { FencedError, LockArgumentError } from 'nestjs-redis-lock';
 import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
 import { DataSource, EntityManager, EntitySchema, In, IsNull, LessThan, Raw } from 'typeorm';
-import { startPostgres } from '../../testkit/servers/index.mjs';
-import { NestFixture } from '../nest/support/nest-fixture.js';
-import { ChildProcess } from '../support/child-process.js';
-import { emptyDatabase, type TestDatabase } from '../support/mariadb.js';
-import { rejection } from '../support/outcomes.js';
-import { describeWithRedis, sharedRedisUrl } from '../support/redis.js';
-import { withDetails } from '../support/with-details.js';
+import { startPostgres } from '../../../testkit/servers/index.ts';
+import { NestFixture } from '../../nest/support/nest-fixture.js';
+import { ChildProcess } from '../../support/processes/child-process.js';
+import { emptyDatabase, type TestDatabase } from '../../support/servers/mariadb.js';
+import { rejection } from '../../support/assertions/outcomes.js';
+import { describeWithRedis, sharedRedisUrl } from '../../support/servers/redis.js';
+import { withDetails } from '../../support/assertions/with-details.js';
 
 interface Row {
   id: number;
@@ -96,7 +96,7 @@ export function describeFencedWrites(type: 'mariadb' | 'postgres'): void {
 
     test('rejects the late write of a holder that was suspended beyond its lease', async () => {
       const config = { url: sharedRedisUrl(), prefix: fixture.prefix, to: 'typeorm', type, database: database.url };
-      const late = ChildProcess.start(new URL('../support/fenced-writer.mjs', import.meta.url), config);
+      const late = ChildProcess.start(new URL('../../support/processes/fenced-writer.mjs', import.meta.url), config);
       fixture.closeLater(() => late.kill('SIGKILL'));
       await late.waitForEvent('holding');
       late.kill('SIGSTOP');

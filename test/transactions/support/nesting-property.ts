@@ -3,7 +3,7 @@ import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import * as fc from 'fast-check';
 import { LockTransactionError } from 'nestjs-redis-lock';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { runs, timeoutOf, violation } from '../../support/property.js';
+import { runs, timeoutOf, violation } from '../../support/assertions/property.js';
 import { DatabaseFixture, pay, upTo } from './database.js';
 import { execute, mayBeRefused, programs, SpacedRows } from './nesting.js';
 import { unreleased } from './openers.js';

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import type { QueryRunner } from 'typeorm';
 import type { NestFixture } from '../../nest/support/nest-fixture.js';
-import { rejection } from '../../support/outcomes.js';
+import { rejection } from '../../support/assertions/outcomes.js';
 import { addInvoice, pay, type DatabaseFixture } from './database.js';
 
 type Step = (runner: QueryRunner) => Promise<unknown>;

@@ -1,7 +1,7 @@
 // A program without Nest. It reports which of its clients keep a lock until the commit.
 import { createLockClient } from 'nestjs-redis-lock/core';
 import { DataSource } from 'typeorm';
-import { say } from '../../support/say.mjs';
+import { say } from '../../support/processes/say.mjs';
 
 const { url } = JSON.parse(process.argv[2] ?? '{}');
 const source = await new DataSource({ type: 'mariadb', url }).initialize();

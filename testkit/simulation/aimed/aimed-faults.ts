@@ -1,15 +1,15 @@
-import { EVENT } from '../events.mjs';
-import { linesOf, restart, shutDown } from '../faults.mjs';
+import { EVENT } from '../events.ts';
+import { linesOf, restart, shutDown } from '../faults.ts';
 
 /**
- * @typedef {import('./aimed-world.mjs').AimedWorld} World
- * @typedef {import('../world/network.mjs').Line} Line
- * @typedef {import('../redis/server.mjs').RedisServer} RedisServer
- * @typedef {import('./plan.mjs').Aim} Aim
+ * @typedef {import('./aimed-world.ts').AimedWorld} World
+ * @typedef {import('../world/network.ts').Line} Line
+ * @typedef {import('../redis/server.ts').RedisServer} RedisServer
+ * @typedef {import('./plan.ts').Aim} Aim
  *
  * @typedef {object} Target
  * @property {World} world
- * @property {import('../world/world.mjs').Node} node
+ * @property {import('../world/world.ts').Node} node
  * @property {string} key
  * @property {RedisServer[]} servers
  * @property {Line[]} lines from the node to those servers
@@ -51,7 +51,7 @@ export class AimedFaults {
   /** @type {Call[]} */
   #calls = [];
 
-  /** @param {World} world @param {import('./plan.mjs').Volley[]} volleys */
+  /** @param {World} world @param {import('./plan.ts').Volley[]} volleys */
   constructor(world, volleys) {
     this.world = world;
     this.volleys = [...volleys];

@@ -1,9 +1,9 @@
-import { FENCE } from '../key-state.mjs';
-import { World } from '../world/world.mjs';
-import { AimedFaults } from './aimed-faults.mjs';
-import { HoldingRules } from './holding-rules.mjs';
+import { FENCE } from '../key-state.ts';
+import { World } from '../world/world.ts';
+import { AimedFaults } from './aimed-faults.ts';
+import { HoldingRules } from './holding-rules.ts';
 
-/** @typedef {import('../world/world.mjs').Node} Node */
+/** @typedef {import('../world/world.ts').Node} Node */
 
 /** A world in which faults are aimed at the commands of a call, and operators force releases. */
 export class AimedWorld extends World {

@@ -1,13 +1,13 @@
 import { inspect } from 'node:util';
-import { later } from '../faults.mjs';
-import { holdersOn } from '../key-state.mjs';
-import { leasedAtOf, Violation } from '../ledger.mjs';
-import { TIMEOUT_MS } from '../recovery-rules.mjs';
-import { coreOf } from '../core-of.mjs';
+import { later } from '../faults.ts';
+import { holdersOn } from '../key-state.ts';
+import { leasedAtOf, Violation } from '../ledger.ts';
+import { TIMEOUT_MS } from '../recovery-rules.ts';
+import { coreOf } from '../core-of.ts';
 
 /**
- * @typedef {import('../world/world.mjs').Node} Node
- * @typedef {import('../redis/server.mjs').RedisServer} Server
+ * @typedef {import('../world/world.ts').Node} Node
+ * @typedef {import('../redis/server.ts').RedisServer} Server
  */
 
 /** How long the last commands of a closed client take to arrive, in ms. */
@@ -20,7 +20,7 @@ export class HoldingRules {
   /** The servers on which a renewal has missed a hold, by `<member>/<token>`. @type {Map<string, Set<Server>>} */
   #missedOn = new Map();
 
-  /** @param {import('../world/world.mjs').World} world */
+  /** @param {import('../world/world.ts').World} world */
   constructor(world) {
     this.world = world;
   }

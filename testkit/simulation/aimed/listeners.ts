@@ -1,5 +1,5 @@
-import { shutDown } from '../faults.mjs';
-import { ALONE } from '../ledger.mjs';
+import { shutDown } from '../faults.ts';
+import { ALONE } from '../ledger.ts';
 
 const EVENTS = /** @type {const} */ (['acquired', 'released', 'refused', 'lost']);
 
@@ -7,12 +7,12 @@ const EVENTS = /** @type {const} */ (['acquired', 'released', 'refused', 'lost']
  * Makes a call that a listener interferes with. Listeners run in the middle of the client's own steps, also those for
  * other callers.
  *
- * @param {import('../callers.mjs').Caller} caller
- * @param {import('../operations.mjs').Request} request
+ * @param {import('../callers.ts').Caller} caller
+ * @param {import('../operations.ts').Request} request
  */
 export async function listen(caller, { key, options }) {
   const { client, node, name } = caller;
-  const world = /** @type {import('./aimed-world.mjs').AimedWorld} */ (caller.world);
+  const world = /** @type {import('./aimed-world.ts').AimedWorld} */ (caller.world);
   const controller = new AbortController();
   /** @type {import('nestjs-redis-lock').LockHandle | undefined} */
   let held;

@@ -1,11 +1,11 @@
-import { randomOf } from '../../../testkit/campaign/plan.mjs';
-import { WAITS } from '../callers.mjs';
-import { READERS } from '../operations.mjs';
-import { planOf } from '../plan.mjs';
-import { TIMEOUT_MS } from '../recovery-rules.mjs';
+import { randomOf } from '../../campaign/plan.ts';
+import { WAITS } from '../callers.ts';
+import { READERS } from '../operations.ts';
+import { planOf } from '../plan.ts';
+import { TIMEOUT_MS } from '../recovery-rules.ts';
 
 /**
- * @typedef {import('../plan.mjs').Plan} Plan
+ * @typedef {import('../plan.ts').Plan} Plan
  *
  * @typedef {object} Aim a fault that a command or its reply sets off
  * @property {typeof KINDS[number] | typeof LONG_KINDS[number] | 'abort'} kind
@@ -77,7 +77,7 @@ const SCRIPTS = {
  * held when a delayed command arrives.
  *
  * @param {number} seed
- * @param {import('../plan.mjs').Topology} [topology]
+ * @param {import('../plan.ts').Topology} [topology]
  * @returns {Plan}
  */
 export function usualPlanOf(seed, topology) {

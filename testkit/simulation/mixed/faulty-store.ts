@@ -1,4 +1,4 @@
-import { EVENT } from '../events.mjs';
+import { EVENT } from '../events.ts';
 
 /**
  * @typedef {import('nestjs-redis-lock/store').LockStore} LockStore
@@ -10,7 +10,7 @@ const DELAYS_MS = [5, 50, 300, 700];
 /**
  * Drops or delays individual commands, replies and grants. Unlike on the network, they can overtake each other.
  *
- * @param {import('./mixed-world.mjs').MixedWorld} world
+ * @param {import('./mixed-world.ts').MixedWorld} world
  * @param {string} name of the node
  * @param {LockStore & Required<Pick<LockStore, 'holders' | 'reduce' | 'answers'>>} inner
  * @returns {FaultyStore}

@@ -1,16 +1,16 @@
-import { Caller } from '../callers.mjs';
-import { ALONE, describe, handleLeasedAt, isStillOurs, Violation } from '../ledger.mjs';
-import { PERMITS, READERS } from '../operations.mjs';
-import { LONG_WAIT_MS } from './waiting-rules.mjs';
-import { EVENT } from '../events.mjs';
+import { Caller } from '../callers.ts';
+import { ALONE, describe, handleLeasedAt, isStillOurs, Violation } from '../ledger.ts';
+import { PERMITS, READERS } from '../operations.ts';
+import { LONG_WAIT_MS } from './waiting-rules.ts';
+import { EVENT } from '../events.ts';
 
 /**
  * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
- * @typedef {import('./waiting-rules.mjs').Call} Call
+ * @typedef {import('./waiting-rules.ts').Call} Call
  *
  * @typedef {object} MixedRequest
  * @property {string} key
- * @property {import('../callers.mjs').Share} share
+ * @property {import('../callers.ts').Share} share
  * @property {import('nestjs-redis-lock').LockOptions & Call['options']} options
  */
 
@@ -20,7 +20,7 @@ const FAILURE = new Error('The work has failed');
 /** A caller that picks every option at random, and extends, downgrades and re-enters its locks. */
 export class MixedCaller extends Caller {
   get #world() {
-    return /** @type {import('./mixed-world.mjs').MixedWorld} */ (this.world);
+    return /** @type {import('./mixed-world.ts').MixedWorld} */ (this.world);
   }
 
   /** Makes identical calls in bursts, to cause local hand-overs. @override */

@@ -1,13 +1,13 @@
-import { clientOf, grantedOn, holdersOn, waitersOn } from '../key-state.mjs';
-import { Violation } from '../ledger.mjs';
-import { World } from '../world/world.mjs';
-import { faultyStore } from './faulty-store.mjs';
-import { MixedCaller } from './mixed-caller.mjs';
-import { COMMAND_TIMEOUT_MS, WaitingRules } from './waiting-rules.mjs';
+import { clientOf, grantedOn, holdersOn, waitersOn } from '../key-state.ts';
+import { Violation } from '../ledger.ts';
+import { World } from '../world/world.ts';
+import { faultyStore } from './faulty-store.ts';
+import { MixedCaller } from './mixed-caller.ts';
+import { COMMAND_TIMEOUT_MS, WaitingRules } from './waiting-rules.ts';
 
 /**
- * @typedef {import('../world/world.mjs').Node} Node
- * @typedef {import('./faulty-store.mjs').FaultyStore} FaultyStore
+ * @typedef {import('../world/world.ts').Node} Node
+ * @typedef {import('./faulty-store.ts').FaultyStore} FaultyStore
  */
 
 const CHECK_EVERY_MS = 50;
@@ -28,7 +28,7 @@ export class MixedWorld extends World {
   /** @param {ConstructorParameters<typeof World>} args */
   constructor(...args) {
     super(...args);
-    this.mixed = /** @type {import('./plan.mjs').MixedPlan} */ (this.plan.mixed);
+    this.mixed = /** @type {import('./plan.ts').MixedPlan} */ (this.plan.mixed);
     this.on(this.environment, () => void this.#watch());
   }
 

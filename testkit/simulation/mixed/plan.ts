@@ -1,5 +1,5 @@
-import { randomOf } from '../../../testkit/campaign/plan.mjs';
-import { planOf } from '../plan.mjs';
+import { randomOf } from '../../campaign/plan.ts';
+import { planOf } from '../plan.ts';
 
 /**
  * @typedef {object} MixedPlan
@@ -13,7 +13,7 @@ import { planOf } from '../plan.mjs';
 /**
  * Faults that never make a waiter lose its queue position or its grant.
  *
- * @type {import('../plan.mjs').Fault['kind'][]}
+ * @type {import('../plan.ts').Fault['kind'][]}
  */
 export const HARMLESS = ['replace', 'server forgets scripts'];
 
@@ -22,8 +22,8 @@ export const HARMLESS = ['replace', 'server forgets scripts'];
  * and duration of every wait can be checked.
  *
  * @param {number} seed
- * @param {import('../plan.mjs').Topology} [topology]
- * @returns {import('../plan.mjs').Plan}
+ * @param {import('../plan.ts').Topology} [topology]
+ * @returns {import('../plan.ts').Plan}
  */
 export function mixedPlanOf(seed, topology = seed % 2 === 0 ? 'single' : 'memory') {
   const random = randomOf(seed ^ 0x313d);

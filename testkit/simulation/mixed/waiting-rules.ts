@@ -1,16 +1,16 @@
-import { describe, isStillOurs, Violation } from '../ledger.mjs';
-import { tamperedKey } from '../tampering.mjs';
-import { HARMLESS } from './plan.mjs';
+import { describe, isStillOurs, Violation } from '../ledger.ts';
+import { tamperedKey } from '../tampering.ts';
+import { HARMLESS } from './plan.ts';
 
 /**
  * @typedef {object} Call a call to acquire a lock; times are in ms of true time
  * @property {string} name
- * @property {import('../world/world.mjs').Node} node
+ * @property {import('../world/world.ts').Node} node
  * @property {string} key
  * @property {{ wait: number, fair: boolean, minHold: number, maxWaiters?: number }} options
  * @property {import('nestjs-redis-lock').LockHandle} [outer] the lock that a nested call runs in
  * @property {import('nestjs-redis-lock').LockHandle[]} around that lock, and those that it's nested in
- * @property {import('../callers.mjs').Share} share
+ * @property {import('../callers.ts').Share} share
  * @property {number} peers the most calls of its node that have waited for its key at once, besides itself
  * @property {boolean} [hasRival] whether another call has wanted or held its key meanwhile
  * @property {number} number the call's sequence number
@@ -62,7 +62,7 @@ export class WaitingRules {
   /** When the latest fault of each node's store ends, by the node's name. @type {Map<string, number>} */
   #hinderedUntil = new Map();
 
-  /** @param {import('./mixed-world.mjs').MixedWorld} world */
+  /** @param {import('./mixed-world.ts').MixedWorld} world */
   constructor(world) {
     this.world = world;
   }

@@ -1,13 +1,13 @@
 import { EventEmitter } from 'node:events';
-import { PHASE } from '../world/scheduler.mjs';
+import { PHASE } from '../world/scheduler.ts';
 
 /**
- * @typedef {import('./server.mjs').RedisServer} RedisServer
- * @typedef {import('../world/machine.mjs').Machine} Machine
- * @typedef {import('../world/network.mjs').Network} Network
- * @typedef {import('../world/network.mjs').Line} Line
+ * @typedef {import('./server.ts').RedisServer} RedisServer
+ * @typedef {import('../world/machine.ts').Machine} Machine
+ * @typedef {import('../world/network.ts').Network} Network
+ * @typedef {import('../world/network.ts').Line} Line
  * @typedef {'wait' | 'connecting' | 'connect' | 'ready' | 'close' | 'reconnecting' | 'end'} Status
- * @typedef {{ name: string, args: readonly import('./server.mjs').Arg[], resolve: (answer: unknown) => void, reject: (error: Error) => void }} Command
+ * @typedef {{ name: string, args: readonly import('./server.ts').Arg[], resolve: (answer: unknown) => void, reject: (error: Error) => void }} Command
  */
 
 /** The ioredis error messages for a command that can't be sent, and for one in flight when the connection broke. */
@@ -58,7 +58,7 @@ export class SimulatedRedis extends EventEmitter {
   #line;
   #attempts = 0;
   #isClosing = false;
-  /** @type {import('../world/scheduler.mjs').ScheduledEvent | undefined} */
+  /** @type {import('../world/scheduler.ts').ScheduledEvent | undefined} */
   #retry;
 
   /**
@@ -94,7 +94,7 @@ export class SimulatedRedis extends EventEmitter {
     this.#connect();
   }
 
-  /** @param {string} name @param {import('./server.mjs').Arg[]} args */
+  /** @param {string} name @param {import('./server.ts').Arg[]} args */
   call(name, ...args) {
     return this.#send(name, args);
   }
@@ -161,7 +161,7 @@ export class SimulatedRedis extends EventEmitter {
     this.#is('ready');
   }
 
-  /** @param {string} name @param {readonly import('./server.mjs').Arg[]} args */
+  /** @param {string} name @param {readonly import('./server.ts').Arg[]} args */
   #send(name, args) {
     const line = this.#line;
     if (this.status !== 'ready' || !line || !this.stream.writable) return Promise.reject(new Error(NOT_WRITABLE));

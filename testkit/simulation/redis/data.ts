@@ -1,4 +1,4 @@
-import { isRefusal, optionsOf, refuse, refuseAny } from './refusals.mjs';
+import { isRefusal, optionsOf, refuse, refuseAny } from './refusals.ts';
 
 /**
  * @typedef {Map<string, string>} Hash

@@ -1,4 +1,4 @@
-import { regExpOf } from './lua-patterns.mjs';
+import { regExpOf } from './lua-patterns.ts';
 
 // The runtime for compiled scripts. A table is an array with an unused first element, so that indexes match Lua's.
 

@@ -1,6 +1,6 @@
 import { runInThisContext } from 'node:vm';
 import luaparse from 'luaparse';
-import * as library from './lua-library.mjs';
+import * as library from './lua-library.ts';
 
 /**
  * @typedef {luaparse.Expression} Expression
@@ -74,7 +74,7 @@ class Compiler {
   statement(node) {
     switch (node.type) {
       case 'LocalStatement': {
-        // Scripts look up `unpack` where Lua 5.1 and 5.4 keep it. Here, lua-library.mjs provides it.
+        // Scripts look up `unpack` where Lua 5.1 and 5.4 keep it. Here, lua-library.ts provides it.
         if (node.variables[0]?.name === 'unpack') return '';
         const values = this.values(node.init, node.variables.length);
         const names = node.variables.map(({ name }) => this.declare(name));

@@ -14,7 +14,7 @@ const WRITES = [...GROWING, 'DEL', 'HDEL', 'PEXPIRE', 'ZREM', 'ZPOPMIN'];
  * Wraps the data so that it refuses the writes of one script or command. A server that is out of memory refuses only
  * commands that can use more, and lets a script continue after any write, even one that changed nothing.
  *
- * @param {import('./data.mjs').RedisData} data
+ * @param {import('./data.ts').RedisData} data
  * @param {Refusal | undefined} refusal
  */
 export function refusingWrites(data, refusal) {

@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
-import { compileLua } from './lua.mjs';
-import { RedisData } from './data.mjs';
-import { optionsOf, refuse, refuseAny } from './refusals.mjs';
-import { refusingWrites, REPLIES } from './refused-writes.mjs';
+import { compileLua } from './lua.ts';
+import { RedisData } from './data.ts';
+import { optionsOf, refuse, refuseAny } from './refusals.ts';
+import { refusingWrites, REPLIES } from './refused-writes.ts';
 
 /** The part of the server's reply to INFO that never changes. */
 const INFO = 'redis_version:7.0.15\r\nrole:master\r\nloading:0\r\n';
 
-/** @typedef {{ lua: string, run: import('./lua.mjs').CompiledScript | undefined }} Known */
+/** @typedef {{ lua: string, run: import('./lua.ts').CompiledScript | undefined }} Known */
 
 /** All scripts that any server was ever sent, by their digest. @type {Map<string, Known>} */
 const known = new Map();
@@ -36,7 +36,7 @@ function digestOf(lua) {
 /** A Redis server that runs the library's own scripts. */
 export class RedisServer {
   isUp = true;
-  /** Why the server refuses writes, if it does. @type {import('./refused-writes.mjs').Refusal | undefined} */
+  /** Why the server refuses writes, if it does. @type {import('./refused-writes.ts').Refusal | undefined} */
   refusal;
   /** The time that each command argument takes on a connection, in ms. Lets callers overload the server. */
   argumentMs = 0;
@@ -50,7 +50,7 @@ export class RedisServer {
   /** How far the server's wall clock has been stepped forward or back, in ms. */
   steppedMs = 0;
 
-  /** @param {import('../world/machine.mjs').Machine} machine */
+  /** @param {import('../world/machine.ts').Machine} machine */
   constructor(machine) {
     this.machine = machine;
   }

@@ -1,8 +1,8 @@
-import { Violation } from '../ledger.mjs';
-import { EPOCH_MS } from '../world/world.mjs';
+import { Violation } from '../ledger.ts';
+import { EPOCH_MS } from '../world/world.ts';
 
 /**
- * @typedef {import('./deployment-plan.mjs').Version} Version
+ * @typedef {import('./deployment-plan.ts').Version} Version
  * @typedef {{ from: number, to: number }} Span in ms of true time
  * @typedef {Span & { tick: number | undefined, attempt: number, isLast: boolean, outcome?: 'ok' | 'failed' | 'lost' }} Run
  */

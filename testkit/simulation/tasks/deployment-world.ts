@@ -1,12 +1,12 @@
-import { ALONE, describe, isStillOurs, Violation } from '../ledger.mjs';
-import { World } from '../world/world.mjs';
-import { DeploymentLedger, SKEW_MS } from './deployment-ledger.mjs';
-import { EVENT } from '../events.mjs';
-import { coreOf } from '../core-of.mjs';
+import { ALONE, describe, isStillOurs, Violation } from '../ledger.ts';
+import { World } from '../world/world.ts';
+import { DeploymentLedger, SKEW_MS } from './deployment-ledger.ts';
+import { EVENT } from '../events.ts';
+import { coreOf } from '../core-of.ts';
 
 /**
- * @typedef {import('../world/world.mjs').Node} Node
- * @typedef {import('./deployment-plan.mjs').Version} Version
+ * @typedef {import('../world/world.ts').Node} Node
+ * @typedef {import('./deployment-plan.ts').Version} Version
  * @typedef {{ version: Version, isDeleted: boolean, guarded?: () => Promise<unknown> }} App
  */
 
@@ -39,7 +39,7 @@ export class DeploymentWorld extends World {
   constructor(...args) {
     super(...args);
     const { scheduler } = this;
-    this.deployments = /** @type {import('./deployment-plan.mjs').DeploymentPlan} */ (this.plan.deployments);
+    this.deployments = /** @type {import('./deployment-plan.ts').DeploymentPlan} */ (this.plan.deployments);
     this.#version = /** @type {Version} */ (this.deployments.versions[0]);
     this.calls = new DeploymentLedger(
       () => scheduler.now,
@@ -47,7 +47,7 @@ export class DeploymentWorld extends World {
     );
     for (const { data } of this.servers) {
       const expire = data.PEXPIRE.bind(data);
-      /** @type {import('./deployment-ledger.mjs').Span | undefined} */
+      /** @type {import('./deployment-ledger.ts').Span | undefined} */
       let cooldown;
       data.PEXPIRE = (key, ms) => {
         if (key === LOCK && data.HGET(key, '@rest')) {

@@ -1,6 +1,6 @@
-import { randomOf } from '../../../testkit/campaign/plan.mjs';
-import { addRefusals, planOf } from '../plan.mjs';
-import { deploymentPlanOf } from './deployment-plan.mjs';
+import { randomOf } from '../../campaign/plan.ts';
+import { addRefusals, planOf } from '../plan.ts';
+import { deploymentPlanOf } from './deployment-plan.ts';
 
 /**
  * @typedef {object} TaskPlan the scheduled task that all nodes have; times are in ms
@@ -48,7 +48,7 @@ const ACTIONS = /** @type {const} */ (['pause', 'pause until', 'resume', 'resume
  * task and there are no faults, so that each skipped call and each alarm can be checked.
  *
  * @param {number} seed
- * @returns {import('../plan.mjs').Plan}
+ * @returns {import('../plan.ts').Plan}
  */
 export function taskPlanOf(seed) {
   const random = randomOf(seed ^ 0x71c5);
@@ -110,7 +110,7 @@ export function taskPlanOf(seed) {
  * the servers dies, and a round trip takes at most about half of `nodeTimeout`, so no tick should be dropped.
  *
  * @param {number} seed
- * @returns {import('../plan.mjs').Plan}
+ * @returns {import('../plan.ts').Plan}
  */
 export function redlockTaskPlanOf(seed) {
   const random = randomOf(seed ^ 0x71c5);

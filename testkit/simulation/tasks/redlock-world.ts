@@ -1,8 +1,8 @@
-import { ALONE, Violation } from '../ledger.mjs';
-import { EPOCH_MS, World } from '../world/world.mjs';
-import { cronTimeOf } from './plan.mjs';
+import { ALONE, Violation } from '../ledger.ts';
+import { EPOCH_MS, World } from '../world/world.ts';
+import { cronTimeOf } from './plan.ts';
 
-/** @typedef {import('../world/world.mjs').Node} Node */
+/** @typedef {import('../world/world.ts').Node} Node */
 
 const NAME = 'export';
 
@@ -17,7 +17,7 @@ const SETTLE_MS = 30_000;
 
 /** A world whose nodes fire one task simultaneously. Redlock keeps no task record, so only the runs are checked. */
 export class RedlockTaskWorld extends World {
-  #task = /** @type {import('./plan.mjs').RedlockTaskPlan} */ (this.plan.redlockTask);
+  #task = /** @type {import('./plan.ts').RedlockTaskPlan} */ (this.plan.redlockTask);
   #cooldownMs = this.#task.kind === 'interval' ? 0.9 * this.#task.period : 0;
 
   /** Tick times, like run times, are in ms since the simulation began. */

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import { heal, LONGEST } from '../faults.mjs';
-import { ALONE, describe, isStillOurs, Violation } from '../ledger.mjs';
-import { EPOCH_MS, World } from '../world/world.mjs';
-import { cronTimeOf } from './plan.mjs';
-import { SKEW_MS, TickLedger } from './tick-ledger.mjs';
+import { heal, LONGEST } from '../faults.ts';
+import { ALONE, describe, isStillOurs, Violation } from '../ledger.ts';
+import { EPOCH_MS, World } from '../world/world.ts';
+import { cronTimeOf } from './plan.ts';
+import { SKEW_MS, TickLedger } from './tick-ledger.ts';
 
-/** @typedef {import('../world/world.mjs').Node} Node */
-/** @typedef {import('../recovery-rules.mjs').Call} Call */
+/** @typedef {import('../world/world.ts').Node} Node */
+/** @typedef {import('../recovery-rules.ts').Call} Call */
 
 const NAME = 'export';
 const RECORD = `lock:{scheduler:${NAME}}:answer`;
@@ -43,7 +43,7 @@ const MISSED_MS = 60_000;
 /** The default `retryDelay`, in ms. It doubles with each attempt. */
 const RETRY_DELAY_MS = 1_000;
 
-/** How much later a fault can make a start look, in ms. @param {import('../plan.mjs').Fault} fault */
+/** How much later a fault can make a start look, in ms. @param {import('../plan.ts').Fault} fault */
 function delayOf({ kind, share }) {
   if (kind === 'stop') return share * LONGEST.stop;
   return kind === 'set clock' ? Math.max(0, 2 * share - 1) * LONGEST.clock : 0;
@@ -80,7 +80,7 @@ export class TaskWorld extends World {
   /** @param {ConstructorParameters<typeof World>} args */
   constructor(...args) {
     super(...args);
-    this.task = /** @type {import('./plan.mjs').TaskPlan} */ (this.plan.task);
+    this.task = /** @type {import('./plan.ts').TaskPlan} */ (this.plan.task);
     this.ticks = new TickLedger(
       this.task,
       (violation) => this.violated(violation),

@@ -1,4 +1,4 @@
-import { Violation } from '../ledger.mjs';
+import { Violation } from '../ledger.ts';
 
 /**
  * @typedef {import('../../../libs/redis-lock/src/client/tasks/data/task-record.js').TaskRecord} TaskRecord
@@ -7,7 +7,7 @@ import { Violation } from '../ledger.mjs';
  * @typedef {object} Fate what became of a tick
  * @property {number} attempt the highest attempt that began with a valid lease
  * @property {Set<number>} returned the attempts whose work returned
- * @property {Map<number | 'hand', import('../recovery-rules.mjs').ReportRerun>} finished the scheduled attempts whose
+ * @property {Map<number | 'hand', import('../recovery-rules.ts').ReportRerun>} finished the scheduled attempts whose
  *   work returned, and the latest run by hand if its work did
  * @property {number} requests how many runs the operator has asked for that have neither begun nor been refused
  * @property {string} [completed] the run that Redis has recorded as successful
@@ -39,7 +39,7 @@ export class TickLedger {
   #fates = new Map();
 
   /**
-   * @param {import('./plan.mjs').TaskPlan} task
+   * @param {import('./plan.ts').TaskPlan} task
    * @param {(violation: Violation) => void} found
    * @param {(tick: number) => boolean} isDisturbed whether a fault other than a clean shutdown has followed a tick
    */

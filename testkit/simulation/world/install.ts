@@ -1,4 +1,4 @@
-import { PHASE } from './scheduler.mjs';
+import { PHASE } from './scheduler.ts';
 
 /** @typedef {typeof import('../../../libs/redis-lock/src/shared/time.js').time} Time */
 
@@ -7,14 +7,14 @@ import { PHASE } from './scheduler.mjs';
  * function that restores the originals.
  *
  * @param {Time} time the `time` object of the library copy to simulate
- * @param {import('./scheduler.mjs').Scheduler} scheduler
+ * @param {import('./scheduler.ts').Scheduler} scheduler
  * @param {() => number} random
  */
 export function install(time, scheduler, random) {
   const before = Object.getOwnPropertyDescriptors(time);
   const setTimeout = (/** @type {() => void} */ callback, /** @type {number} */ ms = 1) =>
     scheduler.schedule(scheduler.machine, PHASE.timer, scheduler.dueIn(scheduler.machine, ms), callback, ms);
-  const clear = (/** @type {import('./scheduler.mjs').ScheduledEvent | undefined} */ timer) => void timer?.close();
+  const clear = (/** @type {import('./scheduler.ts').ScheduledEvent | undefined} */ timer) => void timer?.close();
   const replaced = {
     now: () => scheduler.machine.monotonicAt(scheduler.now),
     wallNow: () => Math.floor(scheduler.machine.wallAt(scheduler.now)),

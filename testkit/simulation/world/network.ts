@@ -1,10 +1,10 @@
-import { isRefusal } from '../redis/refusals.mjs';
-import { PHASE } from './scheduler.mjs';
+import { isRefusal } from '../redis/refusals.ts';
+import { PHASE } from './scheduler.ts';
 
 /**
- * @typedef {import('./scheduler.mjs').Scheduler} Scheduler
- * @typedef {import('./machine.mjs').Machine} Machine
- * @typedef {import('../redis/server.mjs').RedisServer} RedisServer
+ * @typedef {import('./scheduler.ts').Scheduler} Scheduler
+ * @typedef {import('./machine.ts').Machine} Machine
+ * @typedef {import('../redis/server.ts').RedisServer} RedisServer
  * @typedef {{ name: string, args: readonly unknown[], sentAt: number }} Command `sentAt` is in ms of true time
  */
 
@@ -47,7 +47,7 @@ export class Network {
    */
   #held = [];
 
-  /** @type {import('../trace.mjs').Trace | undefined} */
+  /** @type {import('../trace.ts').Trace | undefined} */
   trace;
   /** Called with each reply that reaches a client. @type {((line: Line, reply: unknown) => void) | undefined} */
   onReply;
@@ -163,7 +163,7 @@ export class Line {
 
   /**
    * @param {string} name
-   * @param {readonly import('../redis/server.mjs').Arg[]} args
+   * @param {readonly import('../redis/server.ts').Arg[]} args
    * @param {(answer: unknown) => void} answered
    */
   ask(name, args, answered) {

@@ -1,4 +1,4 @@
-import { Machine } from './machine.mjs';
+import { Machine } from './machine.ts';
 
 /** The order of simultaneous events, as in Node: due timers, then incoming messages, then immediates. */
 export const PHASE = { timer: 0, arrival: 1, immediate: 2 };

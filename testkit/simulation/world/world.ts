@@ -1,21 +1,21 @@
-import { randomOf } from '../../../testkit/campaign/plan.mjs';
-import { SimulatedRedis } from '../redis/connection.mjs';
-import { RedisServer } from '../redis/server.mjs';
-import { Caller } from '../callers.mjs';
-import { FreeKeyRule } from '../free-key-rule.mjs';
-import { FENCE } from '../key-state.mjs';
-import { describe, Ledger, Violation } from '../ledger.mjs';
-import { Payments } from '../payments.mjs';
-import { RecoveryRules } from '../recovery-rules.mjs';
-import { Trace } from '../trace.mjs';
-import { install } from './install.mjs';
-import { Machine } from './machine.mjs';
-import { Network } from './network.mjs';
-import { PHASE, Scheduler } from './scheduler.mjs';
+import { randomOf } from '../../campaign/plan.ts';
+import { SimulatedRedis } from '../redis/connection.ts';
+import { RedisServer } from '../redis/server.ts';
+import { Caller } from '../callers.ts';
+import { FreeKeyRule } from '../free-key-rule.ts';
+import { FENCE } from '../key-state.ts';
+import { describe, Ledger, Violation } from '../ledger.ts';
+import { Payments } from '../payments.ts';
+import { RecoveryRules } from '../recovery-rules.ts';
+import { Trace } from '../trace.ts';
+import { install } from './install.ts';
+import { Machine } from './machine.ts';
+import { Network } from './network.ts';
+import { PHASE, Scheduler } from './scheduler.ts';
 
 /**
- * @typedef {import('../library.mjs').Library} Library
- * @typedef {import('../plan.mjs').Plan} Plan
+ * @typedef {import('../library.ts').Library} Library
+ * @typedef {import('../plan.ts').Plan} Plan
  * @typedef {import('nestjs-redis-lock').LockClient} LockClient
  *
  * @typedef {object} Node a process with its client; nodes that share a memory store run on one machine

@@ -1,7 +1,7 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { coreOf } from '../client/core-of.js';
 import type { LockClient } from 'nestjs-redis-lock';
-import { MemoryFixture, outcomeOf } from '../../../../test/support/memory-fixture.js';
+import { MemoryFixture, outcomeOf } from '../../../../test/support/fixtures/memory-fixture.js';
 import type { EngineHealth } from './engine-health.js';
 
 describe('The health of a client', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import { MemoryFixture, outcomeOf } from '../../../../test/support/memory-fixture.js';
+import { MemoryFixture, outcomeOf } from '../../../../test/support/fixtures/memory-fixture.js';
 import type { LockProblem } from '../shared/health.js';
 
 describe('Idempotent calls on a slow store', () => {

@@ -1,6 +1,6 @@
 import { expect, jest, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { hasJson } from '../../../../test/support/property.js';
+import { hasJson } from '../../../../test/support/assertions/property.js';
 import { boundedJson, TOO_LARGE } from './bounded-json.js';
 
 const ignore = (): void => {};

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { MAX_DURATION_MS, parseDuration } from './duration.js';
 import { lockSubject } from './invalid-option.js';
 import { LockArgumentError } from './lock.errors.js';
-import { withDetails } from '../../../../test/support/with-details.js';
+import { withDetails } from '../../../../test/support/assertions/with-details.js';
 
 describe('parseDuration', () => {
   const parse = (value: unknown, min = 0, infinite = false): number =>

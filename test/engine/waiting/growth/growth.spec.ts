@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { IS_FULL_RUN } from '../../../../testkit/full-run.mjs';
-import { SEED } from '../../../support/seed.js';
+import { SEED } from '../../../support/assertions/seed.js';
 import { VirtualFixture, type Backend } from '../../../support/virtual/virtual-fixture.js';
 import { runWorkload, type Cost } from './run-workload.js';
 import { FAULTS, workloadsOn, type Workload } from './workloads.js';

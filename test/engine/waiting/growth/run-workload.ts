@@ -1,6 +1,6 @@
 import { LockLostError, LockTimeoutError, type LockClient } from 'nestjs-redis-lock/core';
-import { outcomeOf } from '../../../support/memory-fixture.js';
-import { openInboxes } from '../../../support/queue.js';
+import { outcomeOf } from '../../../support/fixtures/memory-fixture.js';
+import { openInboxes } from '../../../support/inspecting/queue.js';
 import type { VirtualFixture } from '../../../support/virtual/virtual-fixture.js';
 import { ARRIVALS, FAULTS, LOCKS, TURN_MS, type Call, type Workload } from './workloads.js';
 

@@ -2,9 +2,9 @@ import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
 import { currentLock, Locked, LockBusyError, LockLostError } from 'nestjs-redis-lock';
 import { defer, firstValueFrom, from, lastValueFrom, Observable, of, Subject, take, toArray } from 'rxjs';
-import { recordEvents, rejection } from '../../../support/outcomes.js';
-import { describeWithRedis } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { recordEvents, rejection } from '../../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 import { locksOf, NestFixture } from '../../support/nest-fixture.js';
 
 @Injectable()

@@ -2,9 +2,9 @@ import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
 import { Locked, LockArgumentError, LockBusyError, LockLostError } from 'nestjs-redis-lock';
 import { firstValueFrom, of, type Observable } from 'rxjs';
-import { rejection, thrownBy } from '../../../support/outcomes.js';
-import { describeWithRedis } from '../../../support/redis.js';
-import { deferred } from '../../../support/wait-for.js';
+import { rejection, thrownBy } from '../../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../../support/servers/redis.js';
+import { deferred } from '../../../support/time/wait-for.js';
 import { locksOf, NestFixture } from '../../support/nest-fixture.js';
 
 /** Creates a thenable that isn't a Promise, like a query builder. */

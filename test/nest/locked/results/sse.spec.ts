@@ -2,9 +2,9 @@ import { expect, test } from '@jest/globals';
 import { Controller, Injectable, Param, Sse, type MessageEvent } from '@nestjs/common';
 import { currentLock, Locked, LockedHandler } from 'nestjs-redis-lock';
 import { Observable, Subject } from 'rxjs';
-import { recordEvents } from '../../../support/outcomes.js';
-import { describeWithRedis } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { recordEvents } from '../../../support/assertions/outcomes.js';
+import { describeWithRedis } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 import { NestFixture, PLATFORMS } from '../../support/nest-fixture.js';
 
 @Injectable()

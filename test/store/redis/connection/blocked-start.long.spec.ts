@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { rejection } from '../../../support/outcomes.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
 import { VirtualFixture } from '../../../support/virtual/virtual-fixture.js';
 
 describe('A wait that ends before the first connection is ready', () => {

@@ -2,7 +2,7 @@
 // long that took.
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
-import { say } from '../../../support/say.mjs';
+import { say } from '../../../support/processes/say.mjs';
 
 const { connection } = JSON.parse(process.argv[2] ?? '{}');
 

@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
-import type { RedisServer } from '../../../../testkit/servers/index.mjs';
-import { REDIS_6_0, Service } from '../../../../testkit/network/service-profiles.mjs';
-import { Cluster, startClusterNode } from '../../../../testkit/topologies/index.mjs';
-import { connected } from '../../../support/connected.js';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { rejection, timed } from '../../../support/outcomes.js';
-import { describeWithRedisServer, newRedis } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import type { RedisServer } from '../../../../testkit/servers/index.ts';
+import { REDIS_6_0, Service } from '../../../../testkit/network/service-profiles.ts';
+import { Cluster, startClusterNode } from '../../../../testkit/topologies/index.ts';
+import { connected } from '../../../support/time/connected.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { rejection, timed } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer, newRedis } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 const IS_REDIS_6 = process.env.TEST_SERVER === 'redis-server=6.2';
 const WITH_DEBUG = IS_REDIS_6 ? [] : ['--enable-debug-command', 'yes'];

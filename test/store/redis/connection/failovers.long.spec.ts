@@ -4,13 +4,13 @@ import { connect } from 'node:net';
 import { expect, jest, test } from '@jest/globals';
 import type { Redis, RedisOptions } from 'ioredis';
 import { openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
-import { Network } from '../../../../testkit/network/network.mjs';
-import { freePort } from '../../../../testkit/servers/index.mjs';
-import { askPatiently } from '../../../../testkit/topologies/ask.mjs';
-import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { Network } from '../../../../testkit/network/network.ts';
+import { freePort } from '../../../../testkit/servers/index.ts';
+import { askPatiently } from '../../../../testkit/topologies/ask.ts';
+import { startSentinelGroup } from '../../../../testkit/topologies/index.ts';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 import { Certificate, describeWithTls } from '../topologies/certificate.js';
 
 describeWithRedisServer('A connection through a Sentinel', () => {

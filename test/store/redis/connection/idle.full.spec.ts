@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
 import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
-import { ask } from '../../../../testkit/topologies/ask.mjs';
-import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
-import { connected } from '../../../support/connected.js';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { ask } from '../../../../testkit/topologies/ask.ts';
+import { documentedPermissions, makeUser, refusals } from '../../../support/servers/acl.js';
+import { connected } from '../../../support/time/connected.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 describeWithRedisServer('Idle connections', () => {
   const fixture = LockFixture.use();

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
 import { reasonsOf, said } from './reasons.js';
 
 /** A server that speaks first. */

@@ -6,9 +6,9 @@ import * as ioredis6 from 'ioredis6';
 import { socketOf } from '../../../../libs/redis-lock/src/store/redis/connection/redis-socket.js';
 import { openCluster, openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
 import { sentinelConnectorOf } from '../../../../libs/redis-lock/src/store/redis/sentinel/sentinel-connector.js';
-import { startCluster, startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
+import { startCluster, startSentinelGroup } from '../../../../testkit/topologies/index.ts';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
 
 const method = expect.any(Function);
 

@@ -1,8 +1,8 @@
 import { expect } from '@jest/globals';
 import type { LockClient, LockClientOptions, LockUnavailableError } from 'nestjs-redis-lock';
-import { type LockFixture } from '../../../support/lock-fixture.js';
-import { rejection } from '../../../support/outcomes.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { type LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 /** What ioredis says of itself and of options that are ours. */
 export const HOUSEKEEPING = /enableOfflineQueue|maxRetries|Connection is closed|sentinels are unreachable|slots cache/i;

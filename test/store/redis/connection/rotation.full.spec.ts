@@ -1,16 +1,16 @@
 import { expect, test } from '@jest/globals';
 import { Cluster } from 'ioredis';
 import type { LockClient, LockClientOptions, RedisCredentials } from 'nestjs-redis-lock';
-import { Network } from '../../../../testkit/network/network.mjs';
-import type { RedisServer } from '../../../../testkit/servers/index.mjs';
-import { ask } from '../../../../testkit/topologies/ask.mjs';
-import { startCluster, startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
-import { rotatePassword } from '../../../support/acl.js';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { Network } from '../../../../testkit/network/network.ts';
+import type { RedisServer } from '../../../../testkit/servers/index.ts';
+import { ask } from '../../../../testkit/topologies/ask.ts';
+import { startCluster, startSentinelGroup } from '../../../../testkit/topologies/index.ts';
+import { rotatePassword } from '../../../support/servers/acl.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
-const LOCK_PROCESS = new URL('../../../support/lock-process.mjs', import.meta.url);
+const LOCK_PROCESS = new URL('../../../support/processes/lock-process.mjs', import.meta.url);
 
 describeWithRedisServer('A held lock and its queue survive a password rotation', () => {
   const fixture = LockFixture.use();

@@ -5,14 +5,14 @@ import { createServer, type AddressInfo, type Server, type Socket } from 'node:n
 import { createServer as createTlsServer } from 'node:tls';
 import { openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
 import { SENTINEL_DOWN } from '../../../../libs/redis-lock/src/store/redis/sentinel/sentinel-errors.js';
-import { Network } from '../../../../testkit/network/network.mjs';
-import { askPatiently } from '../../../../testkit/topologies/ask.mjs';
-import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { connected } from '../../../support/connected.js';
-import { rejection } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { Network } from '../../../../testkit/network/network.ts';
+import { askPatiently } from '../../../../testkit/topologies/ask.ts';
+import { startSentinelGroup } from '../../../../testkit/topologies/index.ts';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { connected } from '../../../support/time/connected.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 import { blameOf } from './reasons.js';
 
 /** Nobody listens there. */

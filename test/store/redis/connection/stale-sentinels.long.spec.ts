@@ -4,11 +4,11 @@ import { expect, jest, test } from '@jest/globals';
 import type { Redis, RedisOptions } from 'ioredis';
 import { openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
 import { SENTINEL_DOWN } from '../../../../libs/redis-lock/src/store/redis/sentinel/sentinel-errors.js';
-import { askPatiently } from '../../../../testkit/topologies/ask.mjs';
-import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { askPatiently } from '../../../../testkit/topologies/ask.ts';
+import { startSentinelGroup } from '../../../../testkit/topologies/index.ts';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 describeWithRedisServer('A connection through two Sentinels that name different masters', () => {
   const fixture = LockFixture.use();

@@ -2,12 +2,12 @@ import { expect, jest, test } from '@jest/globals';
 import { Cluster } from 'ioredis';
 import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/cluster/cluster-connection.js';
 import { closeCluster, openCluster } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
-import type { RedisServer } from '../../../../testkit/servers/index.mjs';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { rejection, timed } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { documentedPermissions, makeUser } from '../../../support/acl.js';
+import type { RedisServer } from '../../../../testkit/servers/index.ts';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { rejection, timed } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import { documentedPermissions, makeUser } from '../../../support/servers/acl.js';
 import { reasonsOf, said } from './reasons.js';
 
 describeWithRedisServer('A Cluster that grants no locks', () => {

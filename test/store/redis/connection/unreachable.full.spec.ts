@@ -6,12 +6,12 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
-import type { RedisServer } from '../../../../testkit/servers/index.mjs';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { rejection } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
+import type { RedisServer } from '../../../../testkit/servers/index.ts';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
 import { redisStore } from '../../contract/redis-store.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 import { blameOf, HOUSEKEEPING, reasonsOf, said, type Reasons } from './reasons.js';
 
 type Connection = NonNullable<LockClientOptions['connection']>;

@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
-import { withFrozenClock } from '../../../support/frozen-clock.js';
-import { connected } from '../../../support/connected.js';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { recordEvents } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { openInboxes, untilQueued } from '../../../support/queue.js';
+import { withFrozenClock } from '../../../support/time/frozen-clock.js';
+import { connected } from '../../../support/time/connected.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { recordEvents } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import { openInboxes, untilQueued } from '../../../support/inspecting/queue.js';
 
 describeWithRedisServer('When the event loop is blocked while replies wait in the socket,', () => {
   const fixture = LockFixture.use();

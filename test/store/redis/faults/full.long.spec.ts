@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from '@jest/globals';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { rejection } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
 import { coreOf } from '../../../../libs/redis-lock/src/client/core-of.js';
 
 describeWithRedisServer('A Redis that runs out of memory during the work', () => {

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient, LockHandle } from 'nestjs-redis-lock';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
-import type { Network } from '../../../../testkit/network/network.mjs';
-import { withFrozenClock } from '../../../support/frozen-clock.js';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import type { Network } from '../../../../testkit/network/network.ts';
+import { withFrozenClock } from '../../../support/time/frozen-clock.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 import {
   callsOf,
   inboxes,
@@ -14,7 +14,7 @@ import {
   queueOf,
   untilListening,
   untilQueued,
-} from '../../../support/queue.js';
+} from '../../../support/inspecting/queue.js';
 
 describeWithRedisServer("A waiter's inbox", () => {
   const fixture = LockFixture.use();

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { pass, untilListening, untilQueued } from '../../../support/queue.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import { pass, untilListening, untilQueued } from '../../../support/inspecting/queue.js';
 
 describeWithRedisServer('A grant that arrives while an earlier attempt is in flight', () => {
   const fixture = LockFixture.use();

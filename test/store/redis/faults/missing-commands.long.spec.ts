@@ -3,13 +3,13 @@ import type { Redis } from 'ioredis';
 import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
-import type { RedisServer } from '../../../../testkit/servers/index.mjs';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { connected } from '../../../support/connected.js';
+import type { RedisServer } from '../../../../testkit/servers/index.ts';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { connected } from '../../../support/time/connected.js';
 import { knownProblems } from '../../../client/health/until-health.js';
-import { rejection } from '../../../support/outcomes.js';
-import { describeWithRedisServer, newRedis } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer, newRedis } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 const NO_PUB_SUB =
   /^\[PUBSUB_REFUSED\] Redis refuses pub\/sub \(.+\), so waiters fall back to polling.+ Grant SUBSCRIBE, PUBLISH and/;

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { withFrozenClock } from '../../../support/frozen-clock.js';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { recordEvents, rejection } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { inboxes, openInboxes, queueOf, untilListening, untilQueued } from '../../../support/queue.js';
+import { withFrozenClock } from '../../../support/time/frozen-clock.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { recordEvents, rejection } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import { inboxes, openInboxes, queueOf, untilListening, untilQueued } from '../../../support/inspecting/queue.js';
 import { takeTurns } from './turns.js';
 
 describeWithRedisServer('When all connections between a process and Redis break,', () => {

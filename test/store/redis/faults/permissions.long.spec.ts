@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
-import { connected } from '../../../support/connected.js';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { timed } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { inboxes, queueOf, untilListening, untilQueued } from '../../../support/queue.js';
+import { connected } from '../../../support/time/connected.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { timed } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import { inboxes, queueOf, untilListening, untilQueued } from '../../../support/inspecting/queue.js';
 
 /** What takes pub/sub, or a part of it, away from a user that may do everything else. */
 const FORBIDDEN = {

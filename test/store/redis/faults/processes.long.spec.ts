@@ -1,15 +1,23 @@
 import { expect, test } from '@jest/globals';
-import type { ChildProcess } from '../../../support/child-process.js';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { callsOf, inboxes, openInboxes, pass, queueOf, untilListening, untilQueued } from '../../../support/queue.js';
+import type { ChildProcess } from '../../../support/processes/child-process.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import {
+  callsOf,
+  inboxes,
+  openInboxes,
+  pass,
+  queueOf,
+  untilListening,
+  untilQueued,
+} from '../../../support/inspecting/queue.js';
 
 describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
   const fixture = LockFixture.use();
 
   const lockProcess = (config: object): ChildProcess =>
-    fixture.process(new URL('../../../support/lock-process.mjs', import.meta.url), {
+    fixture.process(new URL('../../../support/processes/lock-process.mjs', import.meta.url), {
       ...config,
     });
 

@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient, LockHandle } from 'nestjs-redis-lock';
-import type { Network } from '../../../../testkit/network/network.mjs';
-import { withFrozenClock } from '../../../support/frozen-clock.js';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { recordEvents, rejection } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { openInboxes, untilListening, untilQueued } from '../../../support/queue.js';
+import type { Network } from '../../../../testkit/network/network.ts';
+import { withFrozenClock } from '../../../support/time/frozen-clock.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { recordEvents, rejection } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import { openInboxes, untilListening, untilQueued } from '../../../support/inspecting/queue.js';
 import { takeTurns } from './turns.js';
 
 describeWithRedisServer('Replies that are lost or late', () => {

@@ -2,11 +2,11 @@ import { afterEach, expect, jest, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { lookScript } from '../../../../libs/redis-lock/src/store/redis/scripts/key-contents.js';
 import { runDoctor } from '../../../cli/support/cli.js';
-import { connected } from '../../../support/connected.js';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { rejection } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { connected } from '../../../support/time/connected.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 type Call = (this: Redis, ...args: unknown[]) => Promise<unknown>;
 

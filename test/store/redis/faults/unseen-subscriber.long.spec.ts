@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startRedis, type RedisServer } from '../../../../testkit/servers/index.mjs';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer, newRedis } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { openInboxes, queueOf, untilQueued } from '../../../support/queue.js';
+import { startRedis, type RedisServer } from '../../../../testkit/servers/index.ts';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer, newRedis } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import { openInboxes, queueOf, untilQueued } from '../../../support/inspecting/queue.js';
 
 describeWithRedisServer("A waiter whose inbox is on a replica, where the master's NUMSUB doesn't count it,", () => {
   const fixture = LockFixture.use();

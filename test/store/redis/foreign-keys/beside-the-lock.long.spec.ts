@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { fencedDel, fencedSet, fenceKey, LockUnavailableError } from 'nestjs-redis-lock/core';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { untilQueued } from '../../../support/queue.js';
-import { rejection } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { untilQueued } from '../../../support/inspecting/queue.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
 import { PLAIN, SHARED, snapshot, FOREIGN_VALUES, describeFailures, withStore, type Calls } from './things.js';
 
 /** What is no counter of fencing tokens, though some of it is a number to Lua. */

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { connected } from '../../../support/connected.js';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { callsOf, untilQueued } from '../../../support/queue.js';
-import { recordEvents, rejection } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
+import { connected } from '../../../support/time/connected.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { callsOf, untilQueued } from '../../../support/inspecting/queue.js';
+import { recordEvents, rejection } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import { documentedPermissions, makeUser, refusals } from '../../../support/servers/acl.js';
 import { describeFailures, PLAIN, SHARED, snapshot, FOREIGN_VALUES, type Calls } from './things.js';
 
 const LOOKING: Calls = {

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 import { SHARED, describeFailures, withStore } from './things.js';
 
 describeWithRedisServer('Foreign data beside a semaphore in use', () => {

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
 import { LockError, type LockClient } from 'nestjs-redis-lock/core';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { SEED } from '../../../support/seed.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { SEED } from '../../../support/assertions/seed.js';
 
 /** Names and values that another application may use, including those that look most like ours. */
 const TEXTS = [

@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import { RedlockServers } from '../../redlock/servers.js';
-import { rejection } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
 import { describedBy, snapshot, FOREIGN_VALUES } from './things.js';
 
 describeWithRedisServer("Foreign data in Redlock's keys", () => {

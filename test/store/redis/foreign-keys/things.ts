@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Redis } from 'ioredis';
 import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
-import { type LockFixture } from '../../../support/lock-fixture.js';
-import { rejection, timed } from '../../../support/outcomes.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { type LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { rejection, timed } from '../../../support/assertions/outcomes.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 /** What another application may store where this library expects a key of its own, by how an error describes it. */
 export const FOREIGN_VALUES: readonly (readonly [

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { rejection } from '../../../support/outcomes.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
 
 // Whatever this library stores beside the fence has an expiry. A key without one is foreign, whatever its name.
 describeWithRedisServer("Foreign data that looks like the library's but has no expiry", () => {

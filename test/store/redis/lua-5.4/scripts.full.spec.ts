@@ -5,9 +5,9 @@ import { renewAllScript } from '../../../../libs/redis-lock/src/store/redis/scri
 import { keepTraceScript, readTraceScript } from '../../../../libs/redis-lock/src/store/redis/scripts/trace.js';
 import { RedlockLockStore } from '../../../../libs/redis-lock/src/store/redlock/redlock.store.js';
 import { findLua54, findRedisServer } from '../../../../testkit/servers/find-binary.mjs';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeIf, uniquePrefix } from '../../../support/redis.js';
-import { digestsIn } from '../../../support/scripts.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeIf, uniquePrefix } from '../../../support/servers/redis.js';
+import { digestsIn } from '../../../support/inspecting/scripts.js';
 import { redisStore } from '../../contract/redis-store.js';
 import { opened, REDLOCK_WITHOUT } from '../../contract/run-contract.js';
 import { RedlockServers } from '../../redlock/servers.js';

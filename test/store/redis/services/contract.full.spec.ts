@@ -3,11 +3,11 @@ import { createLockClient } from 'nestjs-redis-lock/core';
 import { storeContract, type StoreUnderTest } from 'nestjs-redis-lock/testing';
 import type { FeatureResult } from '../../../../libs/redis-lock/src/cli/conformance/check-feature.js';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
-import { startRedis, type RedisServer } from '../../../../testkit/servers/index.mjs';
-import { PROFILES, Service, type Profile } from '../../../../testkit/network/service-profiles.mjs';
+import { startRedis, type RedisServer } from '../../../../testkit/servers/index.ts';
+import { PROFILES, Service, type Profile } from '../../../../testkit/network/service-profiles.ts';
 import { cliJson, runDoctor } from '../../../cli/support/cli.js';
-import { describeWithRedisServer, uniquePrefix } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { describeWithRedisServer, uniquePrefix } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 import { opened, testStoreContract } from '../../contract/run-contract.js';
 
 describeWithRedisServer('The Redis store under the rules of', () => {

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { ENTERPRISE_INFO, Service } from '../../../../testkit/network/service-profiles.mjs';
-import type { RedisServer } from '../../../../testkit/servers/index.mjs';
-import { diskless } from '../../../../testkit/topologies/nodes.mjs';
-import { ClientFixture } from '../../../support/client-fixture.js';
-import { CACHE, overfill } from '../../../support/full-cache.js';
-import { describeWithRedisServer, LONG_COMMAND_TIMEOUT, newRedis } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { ENTERPRISE_INFO, Service } from '../../../../testkit/network/service-profiles.ts';
+import type { RedisServer } from '../../../../testkit/servers/index.ts';
+import { diskless } from '../../../../testkit/topologies/nodes.ts';
+import { ClientFixture } from '../../../support/fixtures/client-fixture.js';
+import { CACHE, overfill } from '../../../support/servers/full-cache.js';
+import { describeWithRedisServer, LONG_COMMAND_TIMEOUT, newRedis } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 describeWithRedisServer("Behind a service whose INFO hides the memory's limit and the replicas' addresses", () => {
   const fixture = ClientFixture.of(() => ({ commandTimeout: LONG_COMMAND_TIMEOUT }));

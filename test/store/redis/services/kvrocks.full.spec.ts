@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { storeContract } from 'nestjs-redis-lock/testing';
 import type { FeatureResult } from '../../../../libs/redis-lock/src/cli/conformance/check-feature.js';
-import { findKvrocks, startKvrocks, type KvrocksServer } from '../../../../testkit/servers/index.mjs';
+import { findKvrocks, startKvrocks, type KvrocksServer } from '../../../../testkit/servers/index.ts';
 import { cliJson, runDoctor } from '../../../cli/support/cli.js';
-import { ClientFixture } from '../../../support/client-fixture.js';
-import { describeIf, LONG_COMMAND_TIMEOUT } from '../../../support/redis.js';
+import { ClientFixture } from '../../../support/fixtures/client-fixture.js';
+import { describeIf, LONG_COMMAND_TIMEOUT } from '../../../support/servers/redis.js';
 import { redisStore } from '../../contract/redis-store.js';
 import { opened, testStoreContract } from '../../contract/run-contract.js';
 

@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
 import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Redis6 } from 'ioredis6';
-import { findRedisServer, findTwemproxy, startTwemproxy } from '../../../../testkit/servers/index.mjs';
-import { ENVOY, Service } from '../../../../testkit/network/service-profiles.mjs';
+import { findRedisServer, findTwemproxy, startTwemproxy } from '../../../../testkit/servers/index.ts';
+import { ENVOY, Service } from '../../../../testkit/network/service-profiles.ts';
 import { runDoctor } from '../../../cli/support/cli.js';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { rejection } from '../../../support/outcomes.js';
-import { describeIf, describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { describeIf, describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 const VERSIONS = [
   [5, Redis5 as unknown as typeof Redis6],

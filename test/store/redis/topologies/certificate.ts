@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findBinary } from '../../../../testkit/servers/find-binary.mjs';
-import { findRedisServer } from '../../../../testkit/servers/index.mjs';
-import { describeIf } from '../../../support/redis.js';
+import { findRedisServer } from '../../../../testkit/servers/index.ts';
+import { describeIf } from '../../../support/servers/redis.js';
 
 const openssl = findBinary('openssl');
 

@@ -1,11 +1,11 @@
 import { expect, jest, test } from '@jest/globals';
 import type { Cluster, ClusterOptions } from 'ioredis';
 import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/cluster/cluster-connection.js';
-import { ask } from '../../../../testkit/topologies/ask.mjs';
-import { startCluster } from '../../../../testkit/topologies/index.mjs';
-import { LockFixture } from '../../../support/lock-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { ask } from '../../../../testkit/topologies/ask.ts';
+import { startCluster } from '../../../../testkit/topologies/index.ts';
+import { LockFixture } from '../../../support/fixtures/lock-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 describeWithRedisServer('A Cluster whose server changes its address', () => {
   const fixture = LockFixture.use();

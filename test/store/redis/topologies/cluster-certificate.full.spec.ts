@@ -6,13 +6,13 @@ import type { ConnectionOptions, PeerCertificate, TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { Cluster, Redis } from 'ioredis';
 import { clusterTls } from '../../../../libs/redis-lock/src/store/redis/cluster/cluster-tls.js';
-import { freePort } from '../../../../testkit/servers/index.mjs';
-import { startCluster } from '../../../../testkit/topologies/index.mjs';
+import { freePort } from '../../../../testkit/servers/index.ts';
+import { startCluster } from '../../../../testkit/topologies/index.ts';
 import { runDoctor } from '../../../cli/support/cli.js';
-import { ClientFixture } from '../../../support/client-fixture.js';
-import { rejection } from '../../../support/outcomes.js';
-import { LONG_COMMAND_TIMEOUT } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { ClientFixture } from '../../../support/fixtures/client-fixture.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { LONG_COMMAND_TIMEOUT } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 import { Certificate, describeWithTls } from './certificate.js';
 
 describeWithTls('A Cluster whose slots name an IP address that its certificate lacks, as on Azure', () => {

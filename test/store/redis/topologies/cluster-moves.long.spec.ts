@@ -5,13 +5,13 @@ import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/c
 import { physicalKey } from '../../../../libs/redis-lock/src/store/redis/physical-key.js';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { renewScript } from '../../../../libs/redis-lock/src/store/redis/scripts/renew.js';
-import { startRedis } from '../../../../testkit/servers/index.mjs';
-import { ask } from '../../../../testkit/topologies/ask.mjs';
-import { startCluster } from '../../../../testkit/topologies/index.mjs';
-import { rejection } from '../../../support/outcomes.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { ClusterFixture } from '../../../support/cluster-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
+import { startRedis } from '../../../../testkit/servers/index.ts';
+import { ask } from '../../../../testkit/topologies/ask.ts';
+import { startCluster } from '../../../../testkit/topologies/index.ts';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import { ClusterFixture } from '../../../support/fixtures/cluster-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
 import { Crowd } from './crowd.js';
 
 describeWithRedisServer('A Cluster whose slots and masters change', () => {

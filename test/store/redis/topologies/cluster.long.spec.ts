@@ -9,12 +9,12 @@ import { physicalKey } from '../../../../libs/redis-lock/src/store/redis/physica
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { renewScript } from '../../../../libs/redis-lock/src/store/redis/scripts/renew.js';
 import { tagOf } from '../../../../libs/redis-lock/src/store/redis/cluster/hash-slots.js';
-import { rejection } from '../../../support/outcomes.js';
-import { deferred, waitFor } from '../../../support/wait-for.js';
-import { ClusterFixture } from '../../../support/cluster-fixture.js';
-import { describeWithRedisServer, uniquePrefix } from '../../../support/redis.js';
+import { rejection } from '../../../support/assertions/outcomes.js';
+import { deferred, waitFor } from '../../../support/time/wait-for.js';
+import { ClusterFixture } from '../../../support/fixtures/cluster-fixture.js';
+import { describeWithRedisServer, uniquePrefix } from '../../../support/servers/redis.js';
 import { opened, testStoreContract } from '../../contract/run-contract.js';
-import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../../../support/servers/acl.js';
 
 describeWithRedisServer('A Cluster', () => {
   const fixture = ClusterFixture.use();

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isLockError, type LockClient, type LockError } from 'nestjs-redis-lock/core';
-import { waitFor } from '../../../support/wait-for.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 /** What one caller had a lock for. */
 interface Stay {

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
-import { startCluster, startNodes, startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
-import type { RedisServer } from '../../../../testkit/servers/index.mjs';
-import { connected } from '../../../support/connected.js';
-import { describeWithRedisServer, newRedis } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { makeUser } from '../../../support/acl.js';
-import { ClientFixture } from '../../../support/client-fixture.js';
+import { startCluster, startNodes, startSentinelGroup } from '../../../../testkit/topologies/index.ts';
+import type { RedisServer } from '../../../../testkit/servers/index.ts';
+import { connected } from '../../../support/time/connected.js';
+import { describeWithRedisServer, newRedis } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import { makeUser } from '../../../support/servers/acl.js';
+import { ClientFixture } from '../../../support/fixtures/client-fixture.js';
 
 interface Topology {
   readonly servers: readonly RedisServer[];

@@ -4,12 +4,12 @@ import { currentTask } from 'nestjs-redis-lock/core';
 import { LiveFeed } from '../../../../libs/redis-lock/src/dashboard/feed/live-feed.js';
 import type { Frame } from '../../../../libs/redis-lock/src/dashboard/frames.js';
 import { Reporter } from '../../../../libs/redis-lock/src/dashboard/reporting/reporter.js';
-import { askPatiently as ask } from '../../../../testkit/topologies/ask.mjs';
-import { refusals } from '../../../support/acl.js';
-import { ClientFixture } from '../../../support/client-fixture.js';
-import { connected } from '../../../support/connected.js';
-import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { askPatiently as ask } from '../../../../testkit/topologies/ask.ts';
+import { refusals } from '../../../support/servers/acl.js';
+import { ClientFixture } from '../../../support/fixtures/client-fixture.js';
+import { connected } from '../../../support/time/connected.js';
+import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 import { Crowd } from './crowd.js';
 import { movingAddress, until } from './moving-address.js';
 

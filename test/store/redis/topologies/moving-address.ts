@@ -1,10 +1,10 @@
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock/core';
-import { Network } from '../../../../testkit/network/network.mjs';
-import type { RedisServer } from '../../../../testkit/servers/index.mjs';
-import { askPatiently as ask } from '../../../../testkit/topologies/ask.mjs';
-import { documentedPermissions, makeUser } from '../../../support/acl.js';
-import type { ClientFixture } from '../../../support/client-fixture.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { Network } from '../../../../testkit/network/network.ts';
+import type { RedisServer } from '../../../../testkit/servers/index.ts';
+import { askPatiently as ask } from '../../../../testkit/topologies/ask.ts';
+import { documentedPermissions, makeUser } from '../../../support/servers/acl.js';
+import type { ClientFixture } from '../../../support/fixtures/client-fixture.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 const host = '127.0.0.1';
 const NO_SYNC_DELAY = ['--repl-diskless-sync-delay', '0'];

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
-import { Network } from '../../../../testkit/network/network.mjs';
-import type { RedisServer } from '../../../../testkit/servers/index.mjs';
-import { ClientFixture } from '../../../support/client-fixture.js';
-import { describeWithRedisServer, newRedis } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
+import { Network } from '../../../../testkit/network/network.ts';
+import type { RedisServer } from '../../../../testkit/servers/index.ts';
+import { ClientFixture } from '../../../support/fixtures/client-fixture.js';
+import { describeWithRedisServer, newRedis } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
 
 describeWithRedisServer('A partitioned master that still accepts writes', () => {
   const fixture = ClientFixture.of(() => ({}));

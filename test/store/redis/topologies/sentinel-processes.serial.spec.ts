@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startRedis, type RedisServer } from '../../../../testkit/servers/index.mjs';
-import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
+import { startRedis, type RedisServer } from '../../../../testkit/servers/index.ts';
+import { startSentinelGroup } from '../../../../testkit/topologies/index.ts';
 import { WorkerPool } from '../../../campaigns/history/worker-pool.js';
-import { describeWithRedisServer, newRedis, uniquePrefix } from '../../../support/redis.js';
-import { leftOf, waitFor } from '../../../support/wait-for.js';
+import { describeWithRedisServer, newRedis, uniquePrefix } from '../../../support/servers/redis.js';
+import { leftOf, waitFor } from '../../../support/time/wait-for.js';
 
 const PROCESSES = 10;
 /** Shorter than a failover, so a lock that wasn't replicated expires before the new master grants another. */

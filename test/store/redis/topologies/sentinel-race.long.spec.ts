@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { Network } from '../../../../testkit/network/network.mjs';
-import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
-import { describeWithRedisServer } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { ClientFixture } from '../../../support/client-fixture.js';
+import { Network } from '../../../../testkit/network/network.ts';
+import { startSentinelGroup } from '../../../../testkit/topologies/index.ts';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import { ClientFixture } from '../../../support/fixtures/client-fixture.js';
 
 describeWithRedisServer('A failover that is announced while a client looks up the master', () => {
   let group: Awaited<ReturnType<typeof startSentinelGroup>>;

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import type { LockHandle } from 'nestjs-redis-lock/core';
-import { all, askPatiently, isInSync } from '../../../../testkit/topologies/ask.mjs';
-import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
-import { until } from '../../../../testkit/until.mjs';
-import { ClientFixture } from '../../../support/client-fixture.js';
-import { describeWithRedisServer } from '../../../support/redis.js';
+import { all, askPatiently, isInSync } from '../../../../testkit/topologies/ask.ts';
+import { startSentinelGroup } from '../../../../testkit/topologies/index.ts';
+import { until } from '../../../../testkit/until.ts';
+import { ClientFixture } from '../../../support/fixtures/client-fixture.js';
+import { describeWithRedisServer } from '../../../support/servers/redis.js';
 import { Crowd } from './crowd.js';
 
 describeWithRedisServer('A Sentinel group that is upgraded server by server', () => {

@@ -4,15 +4,15 @@ import { LockLostError, type LockClientOptions, type LockEvents } from 'nestjs-r
 import { once } from 'node:events';
 import { storeContract } from 'nestjs-redis-lock/testing';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
-import { Network } from '../../../../testkit/network/network.mjs';
-import { ask, askPatiently } from '../../../../testkit/topologies/ask.mjs';
-import { startSentinelGroup } from '../../../../testkit/topologies/index.mjs';
-import { deferred, waitFor } from '../../../support/wait-for.js';
-import { ClientFixture } from '../../../support/client-fixture.js';
-import { describeWithRedisServer, newRedis, uniquePrefix } from '../../../support/redis.js';
+import { Network } from '../../../../testkit/network/network.ts';
+import { ask, askPatiently } from '../../../../testkit/topologies/ask.ts';
+import { startSentinelGroup } from '../../../../testkit/topologies/index.ts';
+import { deferred, waitFor } from '../../../support/time/wait-for.js';
+import { ClientFixture } from '../../../support/fixtures/client-fixture.js';
+import { describeWithRedisServer, newRedis, uniquePrefix } from '../../../support/servers/redis.js';
 import { eachCommand, opened, testStoreContract } from '../../contract/run-contract.js';
 import { Crowd } from './crowd.js';
-import { withDetails } from '../../../support/with-details.js';
+import { withDetails } from '../../../support/assertions/with-details.js';
 
 describeWithRedisServer('A master with replicas and Sentinels', () => {
   let group: Awaited<ReturnType<typeof startSentinelGroup>>;

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { findValkeyServer, startRedis } from '../../../../testkit/servers/index.mjs';
-import { startCluster } from '../../../../testkit/topologies/index.mjs';
-import { describeWithValkey } from '../../../support/redis.js';
-import { waitFor } from '../../../support/wait-for.js';
-import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
-import { ClientFixture } from '../../../support/client-fixture.js';
+import { findValkeyServer, startRedis } from '../../../../testkit/servers/index.ts';
+import { startCluster } from '../../../../testkit/topologies/index.ts';
+import { describeWithValkey } from '../../../support/servers/redis.js';
+import { waitFor } from '../../../support/time/wait-for.js';
+import { documentedPermissions, makeUser, refusals } from '../../../support/servers/acl.js';
+import { ClientFixture } from '../../../support/fixtures/client-fixture.js';
 
 /** Like Redis from 7.2 on, Valkey knows commands that clients send of their own accord, and notes whom it refuses them. */
 describeWithValkey('The user that docs/redis-setups.md describes, on Valkey', () => {

@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import { toTemplateSyntax } from './foreign-placeholders.js';
 import { FORMATS, KeyTemplate } from './key-template.js';
 import { LockKey, lockKey } from './lock-key.js';
-import { withDetails } from '../../../../../test/support/with-details.js';
+import { withDetails } from '../../../../../test/support/assertions/with-details.js';
 
 const UUID = '3f2b8c1e-9d4a-4b7e-a1c0-5e6f7a8b9c0d';
 const HEX = '507f1f77bcf86cd799439011';

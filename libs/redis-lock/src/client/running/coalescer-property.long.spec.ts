@@ -3,10 +3,10 @@ import { describe, expect, jest, test } from '@jest/globals';
 import * as fc from 'fast-check';
 import { isLockError, type LockClient } from 'nestjs-redis-lock/core';
 import { coreOf } from '../core-of.js';
-import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
-import { advanceUntilSettled } from '../../../../../test/support/no-time.js';
-import { recordEvents } from '../../../../../test/support/outcomes.js';
-import { SEED } from '../../../../../test/support/seed.js';
+import { MemoryFixture } from '../../../../../test/support/fixtures/memory-fixture.js';
+import { advanceUntilSettled } from '../../../../../test/support/time/no-time.js';
+import { recordEvents } from '../../../../../test/support/assertions/outcomes.js';
+import { SEED } from '../../../../../test/support/assertions/seed.js';
 
 /** What one caller does. Times are in ms, and few enough that many things happen at once. */
 const plans = fc.record({

@@ -10,11 +10,11 @@ import {
   type LockHandle,
   type RunOptions,
 } from 'nestjs-redis-lock/core';
-import { collectGarbage } from '../../../../../test/support/collect-garbage.js';
-import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
-import { advanceUntilSettled } from '../../../../../test/support/no-time.js';
-import { recordEvents, rejection } from '../../../../../test/support/outcomes.js';
-import { deferred } from '../../../../../test/support/wait-for.js';
+import { collectGarbage } from '../../../../../test/support/assertions/collect-garbage.js';
+import { MemoryFixture, outcomeOf } from '../../../../../test/support/fixtures/memory-fixture.js';
+import { advanceUntilSettled } from '../../../../../test/support/time/no-time.js';
+import { recordEvents, rejection } from '../../../../../test/support/assertions/outcomes.js';
+import { deferred } from '../../../../../test/support/time/wait-for.js';
 
 const RUNNING = { coalesce: 'running' } as const;
 const NEXT = { coalesce: 'next' } as const;

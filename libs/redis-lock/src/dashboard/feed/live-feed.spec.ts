@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globa
 import { lockKey, LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
 import { hasLongWaits } from '../../../page/data/long-waits.js';
 import { PageState } from '../../../page/data/page-state.js';
-import { MemoryFixture, times } from '../../../../../test/support/memory-fixture.js';
+import { MemoryFixture, times } from '../../../../../test/support/fixtures/memory-fixture.js';
 import { sleep, time } from '../../shared/time.js';
 import type { Frame } from '../frames.js';
 import { Reporter } from '../reporting/reporter.js';

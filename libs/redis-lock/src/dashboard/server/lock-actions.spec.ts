@@ -1,5 +1,5 @@
 import { expect, jest, test } from '@jest/globals';
-import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
+import { MemoryFixture } from '../../../../../test/support/fixtures/memory-fixture.js';
 import { endCooldown } from './lock-actions.js';
 
 const fixture = MemoryFixture.use();

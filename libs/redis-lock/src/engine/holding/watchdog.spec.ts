@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { sleep } from '../../../../../test/support/link.js';
-import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
-import { recordEvents } from '../../../../../test/support/outcomes.js';
+import { sleep } from '../../../../../test/support/doubles/link.js';
+import { MemoryFixture, outcomeOf } from '../../../../../test/support/fixtures/memory-fixture.js';
+import { recordEvents } from '../../../../../test/support/assertions/outcomes.js';
 import { createLockClient, LockUnavailableError, MemoryLockStore } from '../../index.js';
 import type { RenewCommand, RenewReply } from '../../store/index.js';
 

@@ -2,7 +2,7 @@ import { PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers/promises';
 import v8 from 'node:v8';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
-import { gc } from '../../../../../test/support/collect-garbage.js';
+import { gc } from '../../../../../test/support/assertions/collect-garbage.js';
 import { createLockClient } from '../../create-lock-client.js';
 import { MemoryLockStore } from '../../store/memory/memory.store.js';
 import { runAsEvent } from '../holding/scope-context.js';

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { channel, tracingChannel } from 'node:diagnostics_channel';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
+import { MemoryFixture } from '../../../../../test/support/fixtures/memory-fixture.js';
 import { createChannelTelemetry } from './diagnostics-channels.js';
 
 type Message = Record<string, unknown>;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { lockKey } from 'nestjs-redis-lock/core';
-import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
+import { MemoryFixture } from '../../../../../test/support/fixtures/memory-fixture.js';
 import { HotKeys } from './hot-keys.js';
 import { LockCounts } from './lock-counts.js';
 

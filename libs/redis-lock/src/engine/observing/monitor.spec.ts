@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { LockBusyError } from 'nestjs-redis-lock/core';
-import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
-import { rejection } from '../../../../../test/support/outcomes.js';
-import { RecordedTelemetry } from '../../../../../test/support/recorded-telemetry.js';
+import { MemoryFixture } from '../../../../../test/support/fixtures/memory-fixture.js';
+import { rejection } from '../../../../../test/support/assertions/outcomes.js';
+import { RecordedTelemetry } from '../../../../../test/support/doubles/recorded-telemetry.js';
 
 describe('Telemetry', () => {
   const fixture = MemoryFixture.use();

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
+import { MemoryFixture } from '../../../../../test/support/fixtures/memory-fixture.js';
 
 describe('Locks that are slow to acquire', () => {
   const fixture = MemoryFixture.use();

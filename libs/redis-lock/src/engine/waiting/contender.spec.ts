@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { AcquireReply } from 'nestjs-redis-lock/store';
-import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
-import { sleep } from '../../../../../test/support/link.js';
+import { MemoryFixture, outcomeOf } from '../../../../../test/support/fixtures/memory-fixture.js';
+import { sleep } from '../../../../../test/support/doubles/link.js';
 
 describe('A contender', () => {
   const fixture = MemoryFixture.use();

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
 import type { AcquireReply } from 'nestjs-redis-lock/store';
-import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
+import { MemoryFixture, outcomeOf } from '../../../../../test/support/fixtures/memory-fixture.js';
 
 describe('The inbox of a client', () => {
   const fixture = MemoryFixture.use();

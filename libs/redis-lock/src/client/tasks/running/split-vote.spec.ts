@@ -1,5 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import { MemoryFixture, outcomeOf } from '../../../../../../test/support/memory-fixture.js';
+import { MemoryFixture, outcomeOf } from '../../../../../../test/support/fixtures/memory-fixture.js';
 
 const fixture = MemoryFixture.use();
 const HELD = { status: 'held', holder: 'other#1', heldSince: 1, token: 1, remainingMs: 1_000, queued: 0 } as const;

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { expect, jest, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { hasJson } from '../../../../../../test/support/property.js';
+import { hasJson } from '../../../../../../test/support/assertions/property.js';
 import { elementsOf, jsonDigest } from './json-digest.js';
 import { isPlain } from '../../../shared/type-guards.js';
 
