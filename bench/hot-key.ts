@@ -17,7 +17,7 @@ try {
       durable: { type: 'boolean', default: false },
     },
   });
-  const numberOf = (/** @type {'rounds' | 'seconds' | 'in-flight' | 'retry'} */ name) => {
+  const numberOf = (name: 'rounds' | 'seconds' | 'in-flight' | 'retry') => {
     const number = Number(values[name]);
     if (!(number >= 1)) throw new Error(`--${name} is "${values[name]}", but must be a number from 1`);
     return number;

@@ -16,8 +16,8 @@ const monitor = await redis.monitor();
 let commands = 0;
 monitor.on('monitor', (_time, [name], source) => void (source !== 'lua' && name !== 'keys' && commands++));
 
-/** Prints what the node sends and computes in a phase. @param {string} name @param {() => Promise<void>} phase */
-async function measure(name, phase) {
+/** Prints what the node sends and computes in a phase. */
+async function measure(name: string, phase: () => Promise<void>) {
   const [before, cpu] = [commands, process.cpuUsage()];
   await phase();
   const { user, system } = process.cpuUsage(cpu);
@@ -42,8 +42,7 @@ function startNode() {
   const locks = createLockClient({ connection: server.url });
   const jobs = Array.from({ length: TASKS }, (_, index) => {
     const onTick = locks.guard(`export-${index}`, () => undefined, { catchUp: '6h', attempts: 3, job: () => job });
-    /** @type {CronJob} */
-    const job = CronJob.from({ cronTime: daily, onTick, start: true });
+    const job: CronJob = CronJob.from({ cronTime: daily, onTick, start: true });
     return job;
   });
   return async () => {

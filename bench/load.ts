@@ -22,8 +22,7 @@ const input = readFileSync(new URL('load/probe.cjs', import.meta.url));
 const COLUMNS = ['Node, Nest, ioredis: CPU ms', 'library: CPU ms', 'ratio', 'heap MB', 'resident MB'];
 const WAYS = ['import', 'require'];
 
-/** @param {string} how @param {string} project @returns {Record<string, number>} */
-function measure(how, project) {
+function measure(how: string, project: string): Record<string, number> {
   const args = ['--expose-gc', '--input-type=commonjs', '-', how, 'nestjs-redis-lock'];
   const rounds = Array.from({ length: Number(values.rounds) }, () =>
     JSON.parse(execFileSync(process.execPath, args, { cwd: project, input, encoding: 'utf8' })),
@@ -33,8 +32,8 @@ function measure(how, project) {
   );
 }
 
-/** Installs a version of Nest and this build. @param {string} nest @param {string} project */
-async function install(nest, project) {
+/** Installs a version of Nest and this build. */
+async function install(nest: string, project: string) {
   const { dependencies, devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   const packages = [
     ...['common', 'core'].map((name) => `@nestjs/${name}@${nest}`),
@@ -46,8 +45,7 @@ async function install(nest, project) {
     cpSync(join(root, path), join(project, 'node_modules/nestjs-redis-lock', path), { recursive: true });
 }
 
-/** @type {Record<string, Record<string, number>>} */
-const rows = {};
+const rows: Record<string, Record<string, number>> = {};
 if (values.nest === undefined) for (const how of WAYS) rows[how] = measure(how, values.project);
 for (const nest of values.nest?.split(',') ?? []) {
   const project = mkdtempSync(join(tmpdir(), 'redis-lock-load-'));

@@ -4,14 +4,14 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { root } from './lib/options.ts';
+import type { Row } from './lib/rounds.ts';
 import { setUp } from './lib/setup.ts';
 
 await setUp({ ownLib: true });
 // What follows needs the packages.
 const { rounded, writeTable } = await import('./lib/pages.ts');
 
-/** @type {Record<string, () => Promise<unknown>>} */
-const PARTS = {
+const PARTS: Record<string, () => Promise<unknown>> = {
   // It writes its own tables.
   comparison: () => measure('run.ts'),
 
@@ -24,7 +24,7 @@ const PARTS = {
       'no lock but FOR UPDATE',
       'no lock, all on one node',
     ];
-    const figures = guards.map((guard) => rows.find(({ name }) => name === guard).figures);
+    const figures = guards.map((guard) => rows.find(({ name }: { name: string }) => name === guard).figures);
     await writeTable(
       'node bench/hot-key.ts --rounds 3',
       figures.map(({ perSecond, p99 }) => [perSecond, p99 / 1_000].map(rounded)),
@@ -32,7 +32,7 @@ const PARTS = {
   },
 
   async transactions() {
-    const works = Object.values(await measure('transactions.ts'));
+    const works = Object.values<{ watched: number; holding?: number }>(await measure('transactions.ts'));
     await writeTable(
       'node bench/transactions.ts',
       works.map(({ watched, holding }) => (holding ? [watched, holding] : [watched]).map((ratio) => ratio.toFixed(2))),
@@ -42,12 +42,12 @@ const PARTS = {
   async overhead() {
     const only = 'semaphore,read-write,memory,decorated';
     const { works } = await measure('run.ts', '--rounds', '3', '--only', only);
-    const of = (work, name) => works[work].find(({ competitor }) => competitor === name).figures;
+    const of = (work: string, name: string) => works[work].find(({ competitor }: Row) => competitor === name).figures;
     const semaphores = [of('semaphore', 'nestjs-redis-lock, semaphore'), of('semaphore', 'redis-semaphore, Semaphore')];
     const readers = ['read/write', 'the same under a plain lock'].map((how) =>
       of('read-write', `nestjs-redis-lock, ${how}`),
     );
-    const peers = works.memory.flatMap(({ group, figures }) => (group === 'peer' && figures.bytes) || []);
+    const peers = works.memory.flatMap(({ group, figures }: Row) => (group === 'peer' && figures.bytes) || []);
     const { lockedUs, bareUs } = of('decorated', 'nestjs-redis-lock');
     const rows = [
       semaphores.map(({ opsPerSecond }) => opsPerSecond),
@@ -63,7 +63,9 @@ const PARTS = {
   },
 
   async load() {
-    const rows = Object.values(await measure('load.ts', '--nest', '12,11'));
+    const rows = Object.values<Record<'ratio' | 'heap MB' | 'resident MB', number>>(
+      await measure('load.ts', '--nest', '12,11'),
+    );
     await writeTable(
       'node bench/load.ts --nest 12,11',
       rows.map((row) => [row.ratio.toFixed(2), rounded(row['heap MB']), rounded(row['resident MB'])]),
@@ -78,8 +80,8 @@ const PARTS = {
   },
 };
 
-/** Runs a script of this folder, shows its report, and returns the JSON in its last line. @param {string} script @param {string[]} args */
-async function measure(script, ...args) {
+/** Runs a script of this folder, shows its report, and returns the JSON in its last line. */
+async function measure(script: string, ...args: string[]) {
   const child = spawn(process.execPath, [`bench/${script}`, ...args, '--json'], {
     cwd: root,
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -100,7 +102,7 @@ if (unknown.length > 0)
   throw new Error(`There is no ${unknown.join(', ')}; known are ${Object.keys(PARTS).join(', ')}`);
 for (const name of chosen) {
   try {
-    await PARTS[name]();
+    await PARTS[name]?.();
   } catch (error) {
     // The other parts take minutes, and are still worth having.
     process.stderr.write(`${name}: ${error instanceof Error ? error.message : String(error)}\n`);

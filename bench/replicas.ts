@@ -2,6 +2,7 @@
 // with two replicas, and compares the default with `replicas: false`, or with the build in the folder that has its `dist`.
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import type { LockClient } from 'nestjs-redis-lock/core';
 import * as own from 'nestjs-redis-lock/core';
 import { startRedis } from '../testkit/servers/index.ts';
 import { ask } from '../testkit/topologies/ask.ts';
@@ -12,8 +13,7 @@ const ROUNDS = 9;
 const ROUND_MS = 500;
 
 const [folder] = process.argv.slice(2);
-/** @type {typeof own} */
-const baseline = folder ? await import(pathToFileURL(resolve(folder, 'dist/esm/core/entry.js')).href) : own;
+const baseline: typeof own = folder ? await import(pathToFileURL(resolve(folder, 'dist/esm/core/entry.js')).href) : own;
 
 const master = await startRedis({ args: diskless });
 const replicas = await startNodes(2, { args: ['--replicaof', `127.0.0.1 ${master.port}`] });
@@ -21,18 +21,18 @@ const replicas = await startNodes(2, { args: ['--replicaof', `127.0.0.1 ${master
 /** The commands that the master has received from its clients, and its CPU time in µs. */
 async function counters() {
   const info = String(await ask(master, 'INFO', 'all'));
-  const read = (/** @type {string} */ name) => Number(new RegExp(`^${name}([\\d.]+)`, 'm').exec(info)?.[1] ?? 0);
+  const read = (name: string) => Number(new RegExp(`^${name}([\\d.]+)`, 'm').exec(info)?.[1] ?? 0);
   return {
     commands: read('cmdstat_evalsha:calls=') + read('cmdstat_wait:calls='),
     redisUs: (read('used_cpu_sys:') + read('used_cpu_user:')) * 1e6,
   };
 }
 
-/** @param {import('nestjs-redis-lock/core').LockClient} locks @param {number} callers each with a key of its own */
-async function measure(locks, callers) {
+/** @param callers each with a key of its own */
+async function measure(locks: LockClient, callers: number) {
   const [before, cpu, began] = [await counters(), process.cpuUsage(), performance.now()];
   let count = 0;
-  const call = async (/** @type {number} */ caller) => {
+  const call = async (caller: number) => {
     while (performance.now() - began < ROUND_MS) await locks.run(`key:${caller}`, () => count++);
   };
   await Promise.all(Array.from({ length: callers }, (_, caller) => call(caller)));
@@ -45,11 +45,9 @@ async function measure(locks, callers) {
   };
 }
 
-/** @param {number[]} values */
-const median = (values) => values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? NaN;
+const median = (values: number[]) => values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? NaN;
 
-/** @param {Record<string, number>[]} rounds */
-const summarize = (rounds) =>
+const summarize = (rounds: Record<string, number>[]) =>
   Object.keys(rounds[0] ?? {})
     .map((name) => `${Number(median(rounds.map((round) => round[name] ?? NaN)).toPrecision(3))} ${name}`)
     .join(', ');

@@ -16,8 +16,7 @@ const Item = new EntitySchema({
   columns: { id: { type: 'int', primary: true }, stock: { type: 'int' } },
 });
 
-/** @type {Record<string, (source: DataSource) => Promise<unknown>>} */
-const WORKS = {
+const WORKS: Record<string, (source: DataSource) => Promise<unknown>> = {
   'query()': async (source) => source.query('SELECT stock FROM item WHERE id = 1'),
   'findOneBy()': async (source) => source.manager.findOneBy(Item, { id: 1 }),
   'a transaction with a read and a write': async (source) =>
@@ -27,32 +26,25 @@ const WORKS = {
     }),
 };
 
-/** @param {() => Promise<unknown>} work @returns the CPU time of one call, in µs */
-async function cpuOf(work) {
+/** @returns the CPU time of one call, in µs */
+async function cpuOf(work: () => Promise<unknown>) {
   const before = process.cpuUsage();
   for (let call = 0; call < CALLS; call++) await work();
   const { user, system } = process.cpuUsage(before);
   return (user + system) / CALLS;
 }
 
-/**
- * Prints and returns each variant's CPU time relative to that of `plain`.
- *
- * @param {string} title @param {Record<string, () => Promise<unknown>>} variants
- */
-async function compare(title, variants) {
+/** Prints and returns each variant's CPU time relative to that of `plain`. */
+async function compare(title: string, variants: Record<string, () => Promise<unknown>>) {
   const all = Object.entries(variants);
-  /** @type {Record<string, number>[]} */
-  const rounds = [];
+  const rounds: Record<string, number>[] = [];
   for (let round = -20; round < ROUNDS; round++) {
-    /** @type {Record<string, number>} */
-    const times = {};
+    const times: Record<string, number> = {};
     const first = Math.abs(round) % all.length;
     for (const [name, work] of [...all.slice(first), ...all.slice(0, first)]) times[name] = await cpuOf(work);
     if (round >= 0) rounds.push(times);
   }
-  const ratioOf = (/** @type {string} */ name) =>
-    median(rounds.map((times) => Number(times[name]) / Number(times.plain)));
+  const ratioOf = (name: string) => median(rounds.map((times) => Number(times[name]) / Number(times.plain)));
   const ratios = Object.fromEntries(all.slice(1).map(([name]) => [name, ratioOf(name)]));
   const texts = Object.entries(ratios).map(([name, ratio]) => `${name} ${ratio.toFixed(3)}`);
   const plainUs = median(rounds.map(({ plain }) => Number(plain))).toFixed(0);
@@ -92,14 +84,13 @@ try {
   );
   // As in any application that locks, Node tracks async contexts from here on.
   await app.get(LockService).run('warm-up', () => undefined);
-  /** @type {Record<string, Record<string, number>>} */
-  const report = {};
+  const report: Record<string, Record<string, number>> = {};
   for (const [title, work] of Object.entries(WORKS)) {
     const variants = Object.entries(sources).map(([name, source]) => [name, async () => work(source)]);
     report[title] = await compare(title, Object.fromEntries(variants));
   }
   for (const { name, orm, unwatched } of others) {
-    const work = async (/** @type {unknown} */ tx) => [await orm.countInvoices(tx), await orm.pay(tx, 'paid')];
+    const work = async (tx: unknown) => [await orm.countInvoices(tx), await orm.pay(tx, 'paid')];
     const plain = async () => unwatched(work);
     const title = `such a transaction with ${name}`;
     report[title] = await compare(title, { plain, control: plain, watched: async () => orm.transaction(work) });

@@ -39,12 +39,11 @@ const CPU = `
 const [baseline = root] = process.argv.slice(2);
 const server = await startRedis();
 
-/** @param {number[]} values */
-const median = (values) => values.toSorted((a, b) => a - b)[values.length >> 1] ?? NaN;
+const median = (values: number[]) => values.toSorted((a, b) => a - b)[values.length >> 1] ?? NaN;
 
-/** @param {string} what @param {string} probe @param {object} options @param {number} count of pairs */
-function compare(what, probe, options, count) {
-  const measure = (/** @type {string} */ cwd, /** @type {string=} */ watchdog) => {
+/** @param count of pairs */
+function compare(what: string, probe: string, options: object, count: number) {
+  const measure = (cwd: string, watchdog?: string) => {
     const all = JSON.stringify({ connection: server.url, ...options, watchdog });
     const args = ['--input-type=module', '--eval', START + probe, all];
     return Number(execFileSync(process.execPath, args, { cwd, encoding: 'utf8' }));

@@ -13,8 +13,8 @@ export class CheckoutCopy {
   folder = mkdtempSync(join(tmpdir(), 'redis-lock-copy-'));
   #janitor = new Janitor(this.folder);
 
-  /** @param {{ linked?: boolean }} [options] `linked`: shares the files if it can, so don't change their contents */
-  static async make({ linked = false } = {}) {
+  /** @param options `linked`: shares the files if it can, so don't change their contents */
+  static async make({ linked = false }: { linked?: boolean } = {}) {
     const copy = new CheckoutCopy();
     // Hard links can't cross file systems.
     const flags = linked && statSync(root).dev === statSync(copy.folder).dev ? '-al' : '-a';
@@ -29,8 +29,8 @@ export class CheckoutCopy {
     return copy;
   }
 
-  /** @param {string} folder @param {string} flags of cp @param {string[]} except */
-  async #add(folder, flags, except) {
+  /** @param flags of cp */
+  async #add(folder: string, flags: string, except: string[]) {
     const [cwd, target] = [join(root, folder), join(this.folder, folder)];
     mkdirSync(target, { recursive: true });
     await run('cp', [flags, ...readdirSync(cwd).filter((name) => !except.includes(name)), target], { cwd });
@@ -39,10 +39,9 @@ export class CheckoutCopy {
   /**
    * Runs a program in the copy, on this process's terminal.
    *
-   * @param {string} program @param {string[]} args
-   * @returns {Promise<number>} its exit code
+   * @returns its exit code
    */
-  async run(program, args) {
+  async run(program: string, args: string[]): Promise<number> {
     const child = spawn(program, args, { cwd: this.folder, stdio: 'inherit' });
     this.#janitor.watch(child.pid);
     const [code] = await once(child, 'exit');

@@ -1,5 +1,6 @@
-import { spawn } from 'node:child_process';
+import { spawn, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
+import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Janitor } from './janitor.ts';
 
@@ -10,23 +11,17 @@ export class Child {
   #name;
   /** The last 20,000 characters of the child's output. */
   output = '';
-  /** Why the child exited; undefined while it runs. @type {string | undefined} */
-  ending;
+  /** Why the child exited; undefined while it runs. */
+  ending: string | undefined;
 
-  /**
-   * @param {string} program
-   * @param {string[]} args
-   * @param {import('node:child_process').SpawnOptions} [options]
-   * @param {Janitor} [janitor]
-   */
-  constructor(program, args, options, janitor = new Janitor()) {
+  constructor(program: string, args: string[], options?: SpawnOptions, janitor: Janitor = new Janitor()) {
     this.#name = program;
     // Detached, so that Ctrl-C reaches only this process, which can then finish its work before the child exits.
     const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], ...options, detached: true });
     this.#process = child;
     child.unref();
     for (const stream of [child.stdout, child.stderr]) {
-      /** @type {import('node:net').Socket | null} */ (stream)?.unref();
+      (stream as Socket | null)?.unref();
       stream?.on('data', (chunk) => (this.output = `${this.output}${chunk}`.slice(-20_000)));
     }
     janitor.watch(child.pid);
@@ -48,11 +43,9 @@ export class Child {
   /**
    * Waits until the child's output matches `pattern`.
    *
-   * @param {RegExp} pattern
-   * @param {number} [withinMs]
    * @throws if the child exits first, or the wait times out.
    */
-  async printed(pattern, withinMs = 60_000) {
+  async printed(pattern: RegExp, withinMs = 60_000) {
     for (const deadline = performance.now() + withinMs; ; await sleep(10)) {
       const found = pattern.exec(this.output);
       if (found) return found;
@@ -62,15 +55,14 @@ export class Child {
     }
   }
 
-  /** @param {NodeJS.Signals} signal */
-  kill(signal) {
+  kill(signal: NodeJS.Signals) {
     this.#process.kill(signal);
   }
 
   /**
    * Stops the child gracefully and waits for it to exit. Safe to call repeatedly.
    *
-   * @param {number} [withinMs] the grace period before SIGKILL
+   * @param withinMs the grace period before SIGKILL
    */
   async stop(withinMs = 15_000) {
     if (this.ending) return;

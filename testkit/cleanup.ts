@@ -1,18 +1,16 @@
 /** Cleanup tasks that run in reverse order when the program ends. */
 export class Cleanup {
-  /** @type {(() => unknown)[]} */
-  #tasks = [];
-  /** @type {Promise<void> | undefined} */
-  #running;
+  #tasks: (() => unknown)[] = [];
+  #running: Promise<void> | undefined;
   #report;
 
-  /** @param {(error: unknown) => void} [report] prints the error of a task */
-  constructor(report = (error) => console.error(error)) {
+  /** @param report prints the error of a task */
+  constructor(report: (error: unknown) => void = (error) => console.error(error)) {
     this.#report = report;
   }
 
-  /** @param {() => unknown} task may return a promise */
-  add(task) {
+  /** @param task may return a promise */
+  add(task: () => unknown) {
     if (this.started) throw new Error('This program is being stopped');
     this.#tasks.push(task);
   }
@@ -39,13 +37,9 @@ export class Cleanup {
   }
 }
 
-/**
- * Runs the cleanup when a signal terminates the program. After SIGKILL, janitor.ts kills the child processes.
- *
- * @param {Cleanup} cleanup
- */
-export function cleanUpOnSignals(cleanup) {
-  const end = (/** @type {number} */ code) => void cleanup.run().finally(() => process.exit(code));
+/** Runs the cleanup when a signal terminates the program. After SIGKILL, janitor.ts kills the child processes. */
+export function cleanUpOnSignals(cleanup: Cleanup) {
+  const end = (code: number) => void cleanup.run().finally(() => process.exit(code));
   process
     .on('SIGHUP', () => end(129))
     .on('SIGINT', () => end(130))

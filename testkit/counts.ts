@@ -1,6 +1,9 @@
-/** @typedef {{ passed: number, failed: number, skipped?: number }} Counts */
+interface Counts {
+  passed: number;
+  failed: number;
+  skipped?: number;
+}
 
-/** @param {Counts} counts */
-export function lineOf({ passed, failed, skipped = 0 }) {
+export function lineOf({ passed, failed, skipped = 0 }: Counts) {
   return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
 }

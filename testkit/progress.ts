@@ -10,21 +10,21 @@ export class Progress {
     Presets.shades_classic,
   );
 
-  /** @param {number} total how many steps there are */
-  constructor(total) {
+  /** @param total how many steps there are */
+  constructor(total: number) {
     this.#total = total;
     this.#bar.start(total, 0, { label: '' });
   }
 
-  /** @param {string} label describes the current step */
-  begin(label) {
+  /** @param label describes the current step */
+  begin(label: string) {
     if (label !== this.#label && !process.stderr.isTTY) process.stderr.write(`${label} …\n`);
     this.#label = label;
     this.#bar.update({ label });
   }
 
-  /** @param {string} text stays above the bar */
-  tell(text) {
+  /** @param text stays above the bar */
+  tell(text: string) {
     this.#bar.stop();
     process.stderr.write(`${text}\n`);
     this.#bar.start(this.#total, this.#done, { label: this.#label });

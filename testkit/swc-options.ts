@@ -1,8 +1,6 @@
-/**
- * How the tests and `npm run start:dev` compile TypeScript.
- *
- * @satisfies {import('@swc/core').Options}
- */
+import type { Options } from '@swc/core';
+
+/** How the tests and `npm run start:dev` compile TypeScript. */
 export const SWC_OPTIONS = {
   swcrc: false,
   jsc: {
@@ -11,4 +9,4 @@ export const SWC_OPTIONS = {
     transform: { legacyDecorator: true, decoratorMetadata: true },
     keepClassNames: true,
   },
-};
+} satisfies Options;

@@ -3,14 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /**
  * Polls until `condition` returns true. An error counts as false.
  *
- * @param {string} what describes the condition in the timeout error
- * @param {() => Promise<boolean>} condition
- * @param {number} [timeoutMs]
+ * @param what describes the condition in the timeout error
  */
-export async function until(what, condition, timeoutMs = 30_000) {
+export async function until(what: string, condition: () => Promise<boolean>, timeoutMs = 30_000) {
   for (const deadline = performance.now() + timeoutMs; ; await sleep(50)) {
-    /** @type {unknown} */
-    let cause;
+    let cause: unknown;
     try {
       if (await condition()) return;
     } catch (error) {

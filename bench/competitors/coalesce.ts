@@ -1,12 +1,12 @@
 // Callers share one run of some work under a lock. `acquire` is the whole call, so nothing is left to release.
+import type { Competitor } from './index.ts';
 import { importLibrary } from './own.ts';
 import { redisSemaphore } from './redis-semaphore.ts';
 import { ttlMs } from './ttl.ts';
 
 const nothing = async () => {};
 
-/** @type {import('./index.ts').Competitor} */
-export const ownCoalesce = {
+export const ownCoalesce: Competitor = {
   name: 'nestjs-redis-lock, coalesce',
   group: 'coalesce',
   async open(url, { lib }) {
@@ -19,15 +19,14 @@ export const ownCoalesce = {
   },
 };
 
-/** No peer has this feature, so its callers share a promise. @type {import('./index.ts').Competitor} */
-export const redisSemaphoreCoalesce = {
+/** No peer has this feature, so its callers share a promise. */
+export const redisSemaphoreCoalesce: Competitor = {
   name: 'redis-semaphore, a shared promise',
   group: 'coalesce',
   async open(url, options) {
     const locks = await redisSemaphore.open(url, options);
-    /** @type {Map<string, Promise<typeof nothing>>} */
-    const runs = new Map();
-    const run = async (/** @type {string} */ key) => {
+    const runs = new Map<string, Promise<typeof nothing>>();
+    const run = async (key: string) => {
       const release = await locks.acquire(key);
       await nothing();
       runs.delete(key);

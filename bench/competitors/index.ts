@@ -1,21 +1,3 @@
-/**
- * @typedef {object} OpenOptions
- * @property {string} lib the library's package folder
- * @property {number} retryMs how often a peer that polls asks again
- * @property {{ host: string, port: number }[]} [cluster] instead of the URL, for this library and redis-semaphore
- *
- * @typedef {object} LockUser what a work gets to know of a competitor
- * @property {(key: string) => Promise<(() => Promise<unknown>) & { permits?: number }>} acquire waits without end; gives
- *   the release, and how many permits it has, 1 unless it says so
- * @property {() => unknown} close
- *
- * @typedef {object} Competitor
- * @property {string} name as it is shown
- * @property {'own' | 'floor' | 'peer' | 'single' | 'distant' | 'nodes' | 'semaphore' | 'readers' | 'read/write' | 'coalesce' | 'replicated' | 'metrics' | 'idempotency'} group those after
- *   `peer` do one kind of work only
- * @property {boolean} [waits] false: it has no way to wait for a key that is held
- * @property {(url: string, options: OpenOptions) => Promise<LockUser>} open
- */
 import { ownCoalesce, redisSemaphoreCoalesce } from './coalesce.ts';
 import { floor } from './floor.ts';
 import { nodeIdempotency } from './node-idempotency.ts';
@@ -31,8 +13,46 @@ import { ownBackground, ownRun } from './single.ts';
 import { simpleRedisMutex } from './simple-redis-mutex.ts';
 import { verrou } from './verrou.ts';
 
-/** @type {Competitor[]} */
-export const competitors = [
+export interface OpenOptions {
+  /** The library's package folder. */
+  lib: string;
+  /** How often a peer that polls asks again. */
+  retryMs: number;
+  /** Instead of the URL, for this library and redis-semaphore. */
+  cluster?: { host: string; port: number }[];
+}
+
+/** What a work gets to know of a competitor. */
+export interface LockUser {
+  /** Waits without end; gives the release, and how many permits it has, 1 unless it says so. */
+  acquire: (key: string) => Promise<(() => Promise<unknown>) & { permits?: number }>;
+  close: () => unknown;
+}
+
+export interface Competitor {
+  /** As it is shown. */
+  name: string;
+  /** Those after `peer` do one kind of work only. */
+  group:
+    | 'own'
+    | 'floor'
+    | 'peer'
+    | 'single'
+    | 'distant'
+    | 'nodes'
+    | 'semaphore'
+    | 'readers'
+    | 'read/write'
+    | 'coalesce'
+    | 'replicated'
+    | 'metrics'
+    | 'idempotency';
+  /** False: it has no way to wait for a key that is held. */
+  waits?: boolean;
+  open: (url: string, options: OpenOptions) => Promise<LockUser>;
+}
+
+export const competitors: Competitor[] = [
   own,
   baseline,
   ownFair,

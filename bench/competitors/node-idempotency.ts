@@ -1,7 +1,7 @@
+import type { Competitor } from './index.ts';
 import { UnavailableError } from './unavailable.ts';
 
-/** @type {import('./index.ts').Competitor} */
-export const nodeIdempotency = {
+export const nodeIdempotency: Competitor = {
   name: '@node-idempotency/nestjs',
   group: 'idempotency',
   open: () => Promise.reject(new UnavailableError('It only guards routes: see workloads/route.ts')),

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { RedlockMutex } from 'redis-semaphore';
 import { startNodes } from '../../testkit/topologies/index.ts';
+import type { Competitor } from './index.ts';
 import { importLibrary } from './own.ts';
 import { ttlMs } from './ttl.ts';
 
@@ -11,10 +12,8 @@ const release = `if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call
 
 /**
  * What any lock over several servers costs at least: all are asked at once, and it goes on when a majority has answered.
- *
- * @param {Promise<boolean>[]} asked
  */
-function majorityOf(asked) {
+function majorityOf(asked: Promise<boolean>[]) {
   const enough = Math.floor(asked.length / 2) + 1;
   return new Promise((resolve, reject) => {
     let [yes, no] = [0, 0];
@@ -30,17 +29,14 @@ function majorityOf(asked) {
   });
 }
 
-/** @type {import('./index.ts').Competitor} */
-export const majority = {
+export const majority: Competitor = {
   name: 'a bare majority',
   group: 'nodes',
   waits: false,
   async open() {
     const servers = await startNodes(count);
     const clients = servers.map(({ url }) => new Redis(url));
-    const [sha = ''] = /** @type {string[]} */ (
-      await Promise.all(clients.map(async (redis) => redis.script('LOAD', release)))
-    );
+    const [sha = ''] = (await Promise.all(clients.map(async (redis) => redis.script('LOAD', release)))) as string[];
     return {
       async acquire(key) {
         const token = randomUUID();
@@ -52,8 +48,7 @@ export const majority = {
   },
 };
 
-/** @type {import('./index.ts').Competitor} */
-export const ownNodes = {
+export const ownNodes: Competitor = {
   name: 'nestjs-redis-lock, 5 nodes',
   group: 'nodes',
   async open(_, { lib }) {
@@ -77,8 +72,7 @@ export const ownNodes = {
   },
 };
 
-/** @type {import('./index.ts').Competitor} */
-export const redisSemaphoreNodes = {
+export const redisSemaphoreNodes: Competitor = {
   name: 'redis-semaphore, RedlockMutex',
   group: 'nodes',
   async open(_, { retryMs }) {

@@ -1,24 +1,19 @@
 import { pathToFileURL } from 'node:url';
 import { join } from 'node:path';
+import type { Competitor, LockUser, OpenOptions } from './index.ts';
 import { ttlMs } from './ttl.ts';
 import { UnavailableError } from './unavailable.ts';
 
-/**
- * @param {string} lib
- * @param {string} [entry]
- */
-export function importLibrary(lib, entry = 'index.js') {
+export function importLibrary(lib: string, entry = 'index.js') {
   return import(pathToFileURL(join(lib, 'dist/esm', entry)).href);
 }
 
-/**
- * @param {string} url
- * @param {import('./index.ts').OpenOptions} options
- * @param {object} [acquireOptions]
- * @param {object} [clientOptions]
- * @returns {Promise<import('./index.ts').LockUser>}
- */
-async function open(url, { lib, cluster }, acquireOptions, clientOptions) {
+async function open(
+  url: string,
+  { lib, cluster }: OpenOptions,
+  acquireOptions?: object,
+  clientOptions?: object,
+): Promise<LockUser> {
   const { createLockClient } = await importLibrary(lib);
   const connection = cluster ? { cluster } : url;
   const client = createLockClient({ connection, ttl: ttlMs, wait: Infinity, ...clientOptions });
@@ -39,45 +34,37 @@ async function open(url, { lib, cluster }, acquireOptions, clientOptions) {
   };
 }
 
-/** @type {import('./index.ts').Competitor} */
-export const own = {
+export const own: Competitor = {
   name: 'nestjs-redis-lock',
   group: 'own',
   open: (url, options) => open(url, options),
 };
 
-/** @type {import('./index.ts').Competitor} */
-export const ownFair = {
+export const ownFair: Competitor = {
   name: 'nestjs-redis-lock, fair',
   group: 'own',
   open: (url, options) => open(url, options, { fair: true }),
 };
 
-/**
- * The same competitor on the build that `--baseline` names.
- *
- * @param {import('./index.ts').Competitor} competitor
- */
-export function baselineOf(competitor) {
+/** The same competitor on the build that `--baseline` names. */
+export function baselineOf(competitor: Competitor) {
   return { ...competitor, name: competitor.name.replace(own.name, 'baseline') };
 }
 
 export const baseline = baselineOf(own);
 
-/** The competitor that a baseline is compared with. Other names stay as they are. @param {string} name */
-export function currentOf(name) {
+/** The competitor that a baseline is compared with. Other names stay as they are. */
+export function currentOf(name: string) {
   return name.replace(baseline.name, own.name);
 }
 
-/** @type {import('./index.ts').Competitor} */
-export const ownReplicated = {
+export const ownReplicated: Competitor = {
   name: 'nestjs-redis-lock, replicas',
   group: 'replicated',
   open: (url, options) => open(url, options, { replicas: { ack: 1, timeout: '3s' } }),
 };
 
-/** @type {import('./index.ts').Competitor} */
-export const ownMetrics = {
+export const ownMetrics: Competitor = {
   name: 'nestjs-redis-lock, metrics',
   group: 'metrics',
   async open(url, options) {

@@ -1,3 +1,4 @@
+import type { Competitor, LockUser, OpenOptions } from './index.ts';
 import { importLibrary } from './own.ts';
 import { ttlMs } from './ttl.ts';
 
@@ -5,14 +6,12 @@ import { ttlMs } from './ttl.ts';
 export const readers = 1_000;
 const writers = 0.05;
 
-/**
- * @param {string} url
- * @param {import('./index.ts').OpenOptions} options
- * @param {(isWriter: boolean) => object} optionsOf
- * @param {(isWriter: boolean) => number} permitsOf
- * @returns {Promise<import('./index.ts').LockUser>}
- */
-async function open(url, { lib }, optionsOf, permitsOf) {
+async function open(
+  url: string,
+  { lib }: OpenOptions,
+  optionsOf: (isWriter: boolean) => object,
+  permitsOf: (isWriter: boolean) => number,
+): Promise<LockUser> {
   const { createLockClient } = await importLibrary(lib);
   const client = createLockClient({ connection: url, ttl: ttlMs, wait: Infinity });
   return {
@@ -25,8 +24,7 @@ async function open(url, { lib }, optionsOf, permitsOf) {
   };
 }
 
-/** @type {import('./index.ts').Competitor} */
-export const ownReadWrite = {
+export const ownReadWrite: Competitor = {
   name: 'nestjs-redis-lock, read/write',
   group: 'read/write',
   open: (url, options) =>
@@ -38,8 +36,7 @@ export const ownReadWrite = {
     ),
 };
 
-/** @type {import('./index.ts').Competitor} */
-export const ownWithoutReaders = {
+export const ownWithoutReaders: Competitor = {
   name: 'nestjs-redis-lock, the same under a plain lock',
   group: 'read/write',
   open: (url, options) =>

@@ -1,16 +1,16 @@
 import { createClient } from 'redis';
 import { Redlock } from '@redis-kit/lock';
+import type { Competitor } from './index.ts';
 import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.ts').Competitor} */
-export const redisKitLock = {
+export const redisKitLock: Competitor = {
   name: '@redis-kit/lock',
   group: 'peer',
   async open(url, { retryMs }) {
     const redis = createClient({ url });
     redis.on('error', () => {});
     await redis.connect();
-    const redlock = new Redlock([/** @type {any} */ (redis)], {
+    const redlock = new Redlock([redis], {
       retryDelayMs: retryMs,
       retryJitterMs: 0,
       maxRetryAttempts: 1e9,

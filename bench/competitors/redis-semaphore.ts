@@ -1,9 +1,9 @@
 import { Cluster, Redis } from 'ioredis';
 import { Mutex } from 'redis-semaphore';
+import type { Competitor } from './index.ts';
 import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.ts').Competitor} */
-export const redisSemaphore = {
+export const redisSemaphore: Competitor = {
   name: 'redis-semaphore',
   group: 'peer',
   async open(url, { retryMs, cluster }) {

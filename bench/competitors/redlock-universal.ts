@@ -1,9 +1,9 @@
 import { Redis } from 'ioredis';
 import { createLock, IoredisAdapter } from 'redlock-universal';
+import type { Competitor } from './index.ts';
 import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.ts').Competitor} */
-export const redlockUniversal = {
+export const redlockUniversal: Competitor = {
   name: 'redlock-universal',
   group: 'peer',
   async open(url, { retryMs }) {
@@ -13,7 +13,7 @@ export const redlockUniversal = {
       ttl: ttlMs,
       retryAttempts: 1e9,
       retryDelay: retryMs,
-      performance: /** @type {const} */ ('lean'),
+      performance: 'lean' as const,
     };
     return {
       async acquire(key) {

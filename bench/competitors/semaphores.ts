@@ -1,5 +1,6 @@
 import { Redis } from 'ioredis';
 import { Semaphore } from 'redis-semaphore';
+import type { Competitor } from './index.ts';
 import { importLibrary } from './own.ts';
 import { readers } from './read-write.ts';
 import { ttlMs } from './ttl.ts';
@@ -7,12 +8,9 @@ import { ttlMs } from './ttl.ts';
 /** How many may be inside. */
 export const permits = 5;
 
-/**
- * @param {object} options of each lock
- * @returns {import('./index.ts').Competitor['open']}
- */
+/** @param options of each lock */
 const openOwn =
-  (options) =>
+  (options: object): Competitor['open'] =>
   async (url, { lib }) => {
     const { createLockClient } = await importLibrary(lib);
     const client = createLockClient({ connection: url, ttl: ttlMs, wait: Infinity });
@@ -25,12 +23,8 @@ const openOwn =
     };
   };
 
-/**
- * @param {number} limit
- * @returns {import('./index.ts').Competitor['open']}
- */
 const openRedisSemaphore =
-  (limit) =>
+  (limit: number): Competitor['open'] =>
   async (url, { retryMs }) => {
     const redis = new Redis(url);
     const options = {
@@ -50,21 +44,26 @@ const openRedisSemaphore =
     };
   };
 
-/** @type {import('./index.ts').Competitor} */
-export const ownSemaphore = { name: 'nestjs-redis-lock, semaphore', group: 'semaphore', open: openOwn({ permits }) };
+export const ownSemaphore: Competitor = {
+  name: 'nestjs-redis-lock, semaphore',
+  group: 'semaphore',
+  open: openOwn({ permits }),
+};
 
-/** @type {import('./index.ts').Competitor} */
-export const redisSemaphoreSemaphore = {
+export const redisSemaphoreSemaphore: Competitor = {
   name: 'redis-semaphore, Semaphore',
   group: 'semaphore',
   open: openRedisSemaphore(permits),
 };
 
-/** @type {import('./index.ts').Competitor} */
-export const ownReaders = { name: 'nestjs-redis-lock, readers', group: 'readers', open: openOwn({ mode: 'read' }) };
+export const ownReaders: Competitor = {
+  name: 'nestjs-redis-lock, readers',
+  group: 'readers',
+  open: openOwn({ mode: 'read' }),
+};
 
-/** No peer has a read lock, but a writer could take all permits of a large semaphore. @type {import('./index.ts').Competitor} */
-export const redisSemaphoreReaders = {
+/** No peer has a read lock, but a writer could take all permits of a large semaphore. */
+export const redisSemaphoreReaders: Competitor = {
   name: 'redis-semaphore, a large Semaphore',
   group: 'readers',
   open: openRedisSemaphore(readers),

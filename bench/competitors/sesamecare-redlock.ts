@@ -1,9 +1,9 @@
 import { Redis } from 'ioredis';
 import { Redlock } from '@sesamecare-oss/redlock';
+import type { Competitor } from './index.ts';
 import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.ts').Competitor} */
-export const sesamecareRedlock = {
+export const sesamecareRedlock: Competitor = {
   name: '@sesamecare-oss/redlock',
   group: 'peer',
   async open(url, { retryMs }) {

@@ -1,9 +1,9 @@
 import { createClient } from 'redis';
 import { lock } from 'simple-redis-mutex';
+import type { Competitor } from './index.ts';
 import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.ts').Competitor} */
-export const simpleRedisMutex = {
+export const simpleRedisMutex: Competitor = {
   name: 'simple-redis-mutex',
   group: 'peer',
   async open(url) {

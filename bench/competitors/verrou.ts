@@ -1,10 +1,10 @@
 import { Redis } from 'ioredis';
 import { Verrou } from '@verrou/core';
 import { redisStore } from '@verrou/core/drivers/redis';
+import type { Competitor } from './index.ts';
 import { ttlMs } from './ttl.ts';
 
-/** @type {import('./index.ts').Competitor} */
-export const verrou = {
+export const verrou: Competitor = {
   name: '@verrou/core',
   group: 'peer',
   async open(url, { retryMs }) {

@@ -4,11 +4,10 @@ import { checkNoOverlap } from '../lib/exclusion.ts';
  * Where the time between one sale and the next goes, in ms on average: the `transaction`, and the `handOver` from its end
  * to the next one's beginning. That one also by itself: `withinNode`, and `betweenNodes`.
  *
- * @param {number[][]} held by each node: begin, end, permits, begin, end, permits, …
- * @returns {{ [figure: string]: number }}
+ * @param held by each node: begin, end, permits, begin, end, permits, …
  * @throws if two sales overlapped.
  */
-export function handOversIn(held) {
+export function handOversIn(held: number[][]): { [figure: string]: number } {
   checkNoOverlap(held.map((times) => Float64Array.from(times)));
   const sales = held.flatMap((times, node) =>
     Array.from({ length: times.length / 3 }, (_, index) => {
@@ -17,8 +16,7 @@ export function handOversIn(held) {
     }),
   );
   sales.sort((a, b) => a.begin - b.begin);
-  /** @type {{ within: number[], between: number[] }} */
-  const gaps = { within: [], between: [] };
+  const gaps: { within: number[]; between: number[] } = { within: [], between: [] };
   let before = sales[0];
   for (const sale of sales.slice(1)) {
     if (before) gaps[before.node === sale.node ? 'within' : 'between'].push(sale.begin - before.end);
@@ -32,7 +30,6 @@ export function handOversIn(held) {
   };
 }
 
-/** @param {number[]} values */
-function mean(values) {
+function mean(values: number[]) {
   return values.reduce((sum, value) => sum + value, 0) / values.length;
 }

@@ -1,16 +1,20 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Pool } from 'undici';
+import { Pool, type Dispatcher } from 'undici';
 
 /** How long a round runs before anything counts, in ms. */
 const WARM_UP_MS = 1_000;
 
-/**
- * @typedef {object} Seen
- * @property {number} perSecond how many requests were answered
- * @property {number[]} waits how long each took, in ms; also those that were under way at the end, because a lock could
- *   hide whom it starves otherwise
- * @property {number[][]} held what each node held when
- */
+interface Seen {
+  /** How many requests were answered. */
+  perSecond: number;
+  /**
+   * How long each took, in ms; also those that were under way at the end, because a lock could hide whom it starves
+   * otherwise.
+   */
+  waits: number[];
+  /** What each node held when. */
+  held: number[][];
+}
 
 /** Keeps a fixed number of requests in flight. */
 export class Load {
@@ -18,28 +22,22 @@ export class Load {
   #inFlight;
 
   /**
-   * @param {string[]} urls of the nodes
-   * @param {number} inFlight over all nodes
+   * @param urls of the nodes
+   * @param inFlight over all nodes
    */
-  constructor(urls, inFlight) {
+  constructor(urls: string[], inFlight: number) {
     this.#inFlight = inFlight;
     // A request may wait for longer than undici would.
     this.#pools = urls.map((url) => new Pool(url, { connections: inFlight, headersTimeout: 0 }));
   }
 
-  /**
-   * @param {string} path
-   * @param {number} nodes how many of them get requests, the same number each
-   * @param {number} ms
-   * @returns {Promise<Seen>}
-   */
-  async run(path, nodes, ms) {
+  /** @param nodes how many of them get requests, the same number each */
+  async run(path: string, nodes: number, ms: number): Promise<Seen> {
     const pools = this.#pools.slice(0, nodes);
-    /** @type {number[]} */
-    const waits = [];
-    /** Since when each caller has waited for its answer. @type {Map<number, number>} */
-    const underWay = new Map();
-    let state = /** @type {'warm-up' | 'counts' | 'over'} */ ('warm-up');
+    const waits: number[] = [];
+    /** Since when each caller has waited for its answer. */
+    const underWay = new Map<number, number>();
+    let state = 'warm-up' as 'warm-up' | 'counts' | 'over';
     const callers = Array.from({ length: this.#inFlight }, async (_, caller) => {
       while (state !== 'over') {
         const since = performance.now();
@@ -69,20 +67,12 @@ export class Load {
   }
 }
 
-/**
- * @param {Pool[]} pools
- * @returns {Promise<number[][]>} what each node has held since it was asked last
- */
-async function held(pools) {
+/** @returns what each node has held since it was asked last */
+async function held(pools: Pool[]): Promise<number[][]> {
   return Promise.all(pools.map(async (pool) => JSON.parse(await ask(pool, 'GET', '/stock/held'))));
 }
 
-/**
- * @param {Pick<import('undici').Dispatcher, 'request'> | undefined} pool
- * @param {'GET' | 'POST'} method
- * @param {string} path
- */
-async function ask(pool, method, path) {
+async function ask(pool: Pick<Dispatcher, 'request'> | undefined, method: 'GET' | 'POST', path: string) {
   if (!pool) throw new Error('There is no node to ask');
   const { statusCode, body } = await pool.request({ method, path });
   const text = await body.text();

@@ -4,22 +4,23 @@ import 'reflect-metadata';
 import { Controller, Get, Module, Param, ParseIntPipe, Post } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Locked, RedisLockModule } from 'nestjs-redis-lock';
+import type { Competitor } from '../competitors/index.ts';
 import { redisSemaphore } from '../competitors/redis-semaphore.ts';
 import { redlockUniversal } from '../competitors/redlock-universal.ts';
 import { Sales } from './sales.ts';
 
 const { REDIS_URL = '', DATABASE_URL = '', RETRY_MS } = process.env;
 
-/** @typedef {(id: number) => Promise<number>} Sell sells a piece, and returns how many are left */
+/** Sells a piece, and returns how many are left. */
+type Sell = (id: number) => Promise<number>;
 
 const sales = new Sales(DATABASE_URL);
 
-/** Begin, end and permits of each transaction, by the clock that all processes of the machine share. @type {number[]} */
-const held = [];
+/** Begin, end and permits of each transaction, by the clock that all processes of the machine share. */
+const held: number[] = [];
 const machineMs = () => Number(process.hrtime.bigint()) / 1e6;
 
-/** @type {Sell} */
-async function sell(id) {
+async function sell(id: number): Promise<number> {
   const begin = machineMs();
   const left = await sales.sell(id);
   held.push(begin, machineMs(), 1);
@@ -28,8 +29,7 @@ async function sell(id) {
 
 /** The service behind the route, with this library. */
 class Shop {
-  /** @type {Sell} */
-  async sell(id) {
+  async sell(id: number): Promise<number> {
     return sell(id);
   }
 }
@@ -38,11 +38,9 @@ decorate(Shop, 'sell', [Locked('stock:<id>', { wait: '1m' })]);
 /**
  * The same with a peer.
  *
- * @param {import('../competitors/index.ts').Competitor} competitor
- * @param {number} defaultRetryMs its own
- * @returns {Promise<Sell>}
+ * @param defaultRetryMs its own
  */
-async function lockedBy(competitor, defaultRetryMs) {
+async function lockedBy(competitor: Competitor, defaultRetryMs: number): Promise<Sell> {
   const user = await competitor.open(REDIS_URL, { lib: '', retryMs: Number(RETRY_MS ?? defaultRetryMs) });
   return async (id) => {
     const release = await user.acquire(`stock:${id}`);
@@ -54,14 +52,13 @@ async function lockedBy(competitor, defaultRetryMs) {
   };
 }
 
-/** One after another within this node, so no other node may sell meanwhile. @type {() => Sell} */
-function inTurn() {
+/** One after another within this node, so no other node may sell meanwhile. */
+function inTurn(): Sell {
   let last = Promise.resolve(0);
   return (id) => (last = last.then(() => sell(id)));
 }
 
-/** @type {Record<string, Sell>} */
-const guards = {
+const guards: Record<string, Sell> = {
   own: (id) => app.get(Shop).sell(id),
   'redis-semaphore': await lockedBy(redisSemaphore, 10),
   'redlock-universal': await lockedBy(redlockUniversal, 100),
@@ -70,8 +67,7 @@ const guards = {
 };
 
 class StockController {
-  /** @param {number} id @param {string} guard */
-  async sell(id, guard) {
+  async sell(id: number, guard: string) {
     return { left: await guards[guard]?.(id) };
   }
 
@@ -98,13 +94,15 @@ process.stdout.write(`Listening on ${await app.getUrl()}\n`);
 /**
  * What the compiler makes of decorators over a method and before its parameters.
  *
- * @param {Function} type
- * @param {string} name of the method
- * @param {Function[]} decorators
- * @param {ParameterDecorator[]} [parameters]
+ * @param name of the method
  */
-function decorate({ prototype }, name, decorators, parameters = []) {
-  const descriptor = /** @type {PropertyDescriptor} */ (Object.getOwnPropertyDescriptor(prototype, name));
+function decorate(
+  { prototype }: Function,
+  name: string,
+  decorators: Function[],
+  parameters: ParameterDecorator[] = [],
+) {
+  const descriptor = Object.getOwnPropertyDescriptor(prototype, name) as PropertyDescriptor;
   parameters.forEach((decorator, index) => decorator(prototype, name, index));
   for (const decorator of decorators) decorator(prototype, name, descriptor);
   Object.defineProperty(prototype, name, descriptor);

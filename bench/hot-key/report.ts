@@ -1,21 +1,19 @@
 import { textTable } from '../../testkit/table.ts';
 import { median } from '../lib/numbers.ts';
-import { guards } from './run.ts';
+import { guards, type Options, type Results } from './run.ts';
 
-/**
- * @typedef {object} Row
- * @property {string} name
- * @property {number} lowest requests a second in any round
- * @property {number} highest
- * @property {number} ratio of the requests that this library answers to these: the median of the rounds
- * @property {{ [figure: string]: number }} figures medians of the rounds
- */
+interface Row {
+  name: string;
+  /** Requests a second in any round. */
+  lowest: number;
+  highest: number;
+  /** Of the requests that this library answers to these: the median of the rounds. */
+  ratio: number;
+  /** Medians of the rounds. */
+  figures: { [figure: string]: number };
+}
 
-/**
- * @param {import('./run.ts').Results} results
- * @returns {Row[]}
- */
-export function rowsOf(results) {
+export function rowsOf(results: Results): Row[] {
   const own = results.get('own') ?? [];
   return guards.map(({ path, name }) => {
     const rounds = results.get(path) ?? [];
@@ -33,11 +31,7 @@ export function rowsOf(results) {
 
 const COLUMNS = ['requests/s', 'lowest–highest', 'ours is', 'p50, ms', 'p99, ms', 'transaction, ms', 'hand-over, ms'];
 
-/**
- * @param {Row[]} rows
- * @param {import('./run.ts').Options} options
- */
-export function textReport(rows, { inFlight, rounds, seconds, retryMs, durable }) {
+export function textReport(rows: Row[], { inFlight, rounds, seconds, retryMs, durable }: Options) {
   const table = rows.map(({ name, lowest, highest, ratio, figures }) => [
     name,
     number(figures.perSecond),
@@ -56,8 +50,7 @@ export function textReport(rows, { inFlight, rounds, seconds, retryMs, durable }
   ].join('\n');
 }
 
-/** @param {number | undefined} value @param {number} [digits] */
-function number(value = NaN, digits = 0) {
+function number(value: number | undefined = NaN, digits = 0) {
   if (Number.isNaN(value)) return '–';
   return value.toLocaleString('en', { minimumFractionDigits: digits, maximumFractionDigits: digits });
 }

@@ -1,13 +1,12 @@
 import { fileURLToPath } from 'node:url';
 import { Child } from '../../testkit/child.ts';
+import type { Cleanup } from '../../testkit/cleanup.ts';
 import { Progress } from '../../testkit/progress.ts';
 import { startMariadb, startRedis } from '../../testkit/servers/index.ts';
 import { waitsOf } from '../lib/numbers.ts';
 import { handOversIn } from './hand-overs.ts';
 import { Load } from './load.ts';
 import { Sales } from './sales.ts';
-
-/** @typedef {import('../../testkit/cleanup.ts').Cleanup} Cleanup */
 
 const NODES = 3;
 const node = fileURLToPath(new URL('node.ts', import.meta.url));
@@ -21,25 +20,26 @@ export const guards = [
   { path: 'redlock-universal', name: 'redlock-universal', nodes: NODES },
 ];
 
-/**
- * @typedef {object} Options
- * @property {number} rounds
- * @property {number} seconds that count in each round of a guard
- * @property {number} inFlight requests at any time, over all nodes
- * @property {number | undefined} retryMs how often the peers ask again, if not as they do by default
- * @property {boolean} durable whether each commit is on the disk before it's answered
- */
+export interface Options {
+  rounds: number;
+  /** That count in each round of a guard. */
+  seconds: number;
+  /** Requests at any time, over all nodes. */
+  inFlight: number;
+  /** How often the peers ask again, if not as they do by default. */
+  retryMs: number | undefined;
+  /** Whether each commit is on the disk before it's answered. */
+  durable: boolean;
+}
 
-/** @typedef {Map<string, { [figure: string]: number }[]>} Results the figures of each round, by the path of the guard */
+/** The figures of each round, by the path of the guard. */
+export type Results = Map<string, { [figure: string]: number }[]>;
 
-/**
- * Rounds of all guards, by turns, so that a change of the machine meets all of them.
- *
- * @param {Options} options
- * @param {Cleanup} cleanup
- * @returns {Promise<Results>}
- */
-export async function measure({ rounds, seconds, inFlight, retryMs, durable }, cleanup) {
+/** Rounds of all guards, by turns, so that a change of the machine meets all of them. */
+export async function measure(
+  { rounds, seconds, inFlight, retryMs, durable }: Options,
+  cleanup: Cleanup,
+): Promise<Results> {
   const progress = new Progress(1 + (1 + rounds) * guards.length);
   progress.begin('Starting Redis, MariaDB and three nodes');
   const redis = await startRedis();
@@ -55,8 +55,7 @@ export async function measure({ rounds, seconds, inFlight, retryMs, durable }, c
   cleanup.add(() => load.close());
   progress.step();
 
-  /** @type {Results} */
-  const results = new Map(guards.map(({ path }) => [path, []]));
+  const results: Results = new Map(guards.map(({ path }) => [path, []]));
   let stock = 0;
   // What the first round shows is how the compiler learns the code.
   for (let round = 0; round <= rounds; round++) {
@@ -77,12 +76,8 @@ export async function measure({ rounds, seconds, inFlight, retryMs, durable }, c
   return results;
 }
 
-/**
- * @param {NodeJS.ProcessEnv} env
- * @param {Cleanup} cleanup
- * @returns {Promise<string[]>} where they listen
- */
-async function startNodes(env, cleanup) {
+/** @returns where they listen */
+async function startNodes(env: NodeJS.ProcessEnv, cleanup: Cleanup): Promise<string[]> {
   const nodes = Array.from(
     { length: NODES },
     () => new Child(process.execPath, [node], { env, stdio: ['ignore', 'pipe', 'inherit'] }),

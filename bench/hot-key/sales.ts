@@ -12,23 +12,23 @@ const TABLES = [
 export class Sales {
   #pool;
 
-  /** @param {string} url of the database */
-  constructor(url) {
+  /** @param url of the database */
+  constructor(url: string) {
     this.#pool = createPool(url);
   }
 
   /**
    * Sells one piece, in one transaction, and returns how many are left.
    *
-   * @param {number} id of the stock
-   * @param {'' | 'FOR UPDATE'} [rowLock] leaves the locking to the database
+   * @param id of the stock
+   * @param rowLock leaves the locking to the database
    */
-  async sell(id, rowLock = '') {
+  async sell(id: number, rowLock: '' | 'FOR UPDATE' = '') {
     const connection = await this.#pool.getConnection();
     try {
       await connection.beginTransaction();
       const [rows] = await connection.execute(`SELECT pieces FROM stock WHERE id = ? ${rowLock}`, [id]);
-      const [{ pieces }] = /** @type {[{ pieces: number }]} */ (rows);
+      const [{ pieces }] = rows as [{ pieces: number }];
       const left = pieces - 1;
       await connection.execute('UPDATE stock SET pieces = ? WHERE id = ?', [left, id]);
       await connection.execute('INSERT INTO sale (stockId) VALUES (?)', [id]);
@@ -43,22 +43,17 @@ export class Sales {
     for (const table of TABLES) await this.#pool.query(table);
   }
 
-  /** @param {number} id */
-  async fill(id) {
+  async fill(id: number) {
     await this.#pool.execute('INSERT INTO stock VALUES (?, ?)', [id, PIECES]);
   }
 
-  /**
-   * How many sales are missing in the stock, because two callers had read the same number.
-   *
-   * @param {number} id
-   */
-  async missing(id) {
+  /** How many sales are missing in the stock, because two callers had read the same number. */
+  async missing(id: number) {
     const [rows] = await this.#pool.execute(
       'SELECT (SELECT COUNT(*) FROM sale WHERE stockId = ?) - (? - pieces) AS missing FROM stock WHERE id = ?',
       [id, PIECES, id],
     );
-    const [{ missing }] = /** @type {[{ missing: string }]} */ (rows);
+    const [{ missing }] = rows as [{ missing: string }];
     return Number(missing);
   }
 

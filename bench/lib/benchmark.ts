@@ -1,19 +1,19 @@
 import { Progress } from '../../testkit/progress.ts';
-import { competitors as all } from '../competitors/index.ts';
+import { competitors as all, type Competitor } from '../competitors/index.ts';
 import { currentOf } from '../competitors/own.ts';
 import { calibration } from '../workloads/calibration.ts';
 import { defaultRetryMs, workloads } from '../workloads/index.ts';
-import { figuresOf } from './figures.ts';
+import { figuresOf, type Results } from './figures.ts';
 import { machineOf } from './machine.ts';
+import type { Options } from './options.ts';
+import type { Run } from './report.ts';
 import { runRound, runWorkload } from './rounds.ts';
 import { SHORT_RUN } from './short-run.ts';
 
-/**
- * @param {import('./options.ts').Options} options
- * @param {string} url
- * @returns {Promise<import('./report.ts').Run>}
- */
-export async function runBenchmark({ lib, baseline, isShort, retryMs, maxRounds, quick, only, among }, url) {
+export async function runBenchmark(
+  { lib, baseline, isShort, retryMs, maxRounds, quick, only, among }: Options,
+  url: string,
+): Promise<Run> {
   const unknown = only?.filter((name) => !workloads.some((work) => work.name === name)) ?? [];
   if (unknown.length > 0) {
     throw new Error(`There is no ${unknown.join(', ')}; known are ${workloads.map(({ name }) => name).join(', ')}`);
@@ -27,7 +27,7 @@ export async function runBenchmark({ lib, baseline, isShort, retryMs, maxRounds,
     .map((work) => {
       const rounds = work.staysWarm ? 21 : isShort ? 3 : (work.rounds ?? 7);
       const takers = wanted.filter(
-        (one) => work.takes(one) && (!isShort || SHORT_RUN[work.name].includes(currentOf(one.name))),
+        (one) => work.takes(one) && (!isShort || SHORT_RUN[work.name]?.includes(currentOf(one.name))),
       );
       return { work, takers, rounds: Math.min(maxRounds, rounds) };
     });
@@ -36,29 +36,29 @@ export async function runBenchmark({ lib, baseline, isShort, retryMs, maxRounds,
   const progress = new Progress(steps);
   const base = { url, lib, baseline, isShort, retryMs: retryMs ?? defaultRetryMs, quick };
 
-  /** @type {Map<string, string[]>} */
-  const nested = new Map();
+  const nested = new Map<string, string[]>();
   const doubts = [];
   // Who takes no lock has no scripts, and of who has servers of its own no requests are counted.
-  const isCounted = ({ group }) => !['nodes', 'replicated', 'idempotency'].includes(group);
+  const isCounted = ({ group }: Competitor) => !['nodes', 'replicated', 'idempotency'].includes(group);
   const [others, lockers] = [competitors.filter((one) => !isCounted(one)), competitors.filter(isCounted)];
   others.forEach(() => progress.step());
   for (const { name } of lockers) {
     progress.begin('Which commands are requests');
-    const found = /** @type {{ nested?: string, both?: string, error?: Error }} */ (
-      await runRound({ ...base, nested: [], work: calibration.name, competitor: name })
-    );
+    const found = (await runRound({ ...base, nested: [], work: calibration.name, competitor: name })) as {
+      nested?: string;
+      both?: string;
+      error?: Error;
+    };
     if (found.error) throw found.error;
     nested.set(name, found.nested?.split(' ') ?? []);
     if (found.both) doubts.push(`${name} sends ${found.both} both by itself and in scripts: "requests" counts both.`);
     progress.step();
   }
 
-  /** @type {import('./figures.ts').Results} */
-  const results = new Map();
+  const results: Results = new Map();
   for (const { work, takers, rounds } of chosen) {
     const patience = { retryMs: retryMs ?? work.retryMs ?? defaultRetryMs };
-    const jobFor = (/** @type {string} */ name) => ({ ...base, ...patience, nested: nested.get(name) ?? [] });
+    const jobFor = (name: string) => ({ ...base, ...patience, nested: nested.get(name) ?? [] });
     const rows = await runWorkload(work, takers, rounds, jobFor, (round) => {
       progress.begin(`${work.title}: round ${round + 1} of ${rounds}`);
       progress.step();

@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { LockUser } from '../competitors/index.ts';
 import { Exclusion } from './exclusion.ts';
-
-/** @typedef {import('../competitors/index.ts').LockUser} LockUser */
 
 /** By the clock that all processes of the machine share. */
 const machineMs = () => Number(process.hrtime.bigint()) / 1e6;
@@ -12,12 +11,11 @@ export class Callers {
   /** also those that were not recorded */
   obtained = 0;
   failures = 0;
-  /** @type {number[]} */
-  waits = [];
-  /** @type {number[]} waits of those who were alone although others may share the lock */
-  aloneWaits = [];
-  /** @type {number[]} begin, end and permits of each time that somebody was inside, by the machine's clock */
-  held = [];
+  waits: number[] = [];
+  /** Waits of those who were alone although others may share the lock. */
+  aloneWaits: number[] = [];
+  /** Begin, end and permits of each time that somebody was inside, by the machine's clock. */
+  held: number[] = [];
 
   #user;
   #holdMs;
@@ -25,47 +23,32 @@ export class Callers {
   #exclusion;
   running = true;
   #recording = false;
-  /** @type {Set<{ since: number }>} */
-  #waiting = new Set();
-  /** @type {Promise<void>[]} */
-  #loops = [];
+  #waiting = new Set<{ since: number }>();
+  #loops: Promise<void>[] = [];
 
-  /**
-   * @param {LockUser} user
-   * @param {number} [holdMs]
-   * @param {number} [limit] how many permits a lock has
-   */
-  constructor(user, holdMs = 0, limit = 1) {
+  /** @param limit how many permits a lock has */
+  constructor(user: LockUser, holdMs = 0, limit = 1) {
     this.#user = user;
     this.#holdMs = holdMs;
     this.#limit = limit;
     this.#exclusion = new Exclusion(limit);
   }
 
-  /**
-   * @param {number} count
-   * @param {(caller: number, turn: number) => string} keyOf
-   */
-  start(count, keyOf) {
+  start(count: number, keyOf: (caller: number, turn: number) => string) {
     this.#loops = Array.from({ length: count }, async (_, caller) => {
       for (let turn = 0; this.running; turn++) await this.#turn(keyOf(caller, turn));
     });
   }
 
-  /**
-   * Records for that long; ends early when a caller throws.
-   *
-   * @param {number} ms
-   */
-  async record(ms) {
+  /** Records for that long; ends early when a caller throws. */
+  async record(ms: number) {
     this.#recording = true;
     await this.during(ms);
     this.#recording = false;
     return { ops: this.ops };
   }
 
-  /** @param {number} ms */
-  async during(ms) {
+  async during(ms: number) {
     await Promise.race([delay(ms), Promise.all(this.#loops)]);
   }
 
@@ -86,8 +69,7 @@ export class Callers {
     return Array.from(this.#waiting, ({ since }) => now - since);
   }
 
-  /** @param {string} key */
-  async #turn(key) {
+  async #turn(key: string) {
     const wait = { since: performance.now() };
     this.#waiting.add(wait);
     let release;

@@ -3,30 +3,29 @@
 import { once } from 'node:events';
 import { competitors } from '../competitors/index.ts';
 import { UnavailableError } from '../competitors/unavailable.ts';
-import { workloads } from '../workloads/index.ts';
+import { workloads, type RoundContext } from '../workloads/index.ts';
 import { calibration } from '../workloads/calibration.ts';
+import type { RoundResult } from './measure.ts';
 import { RedisCounters } from './redis-counters.ts';
+import type { Job } from './start-child.ts';
 import { Workers, workerSide } from './workers.ts';
 
 // They end with the benchmark, however that ends.
 process.on('disconnect', () => process.exit(1));
 
-/** @type {import('./start-child.ts').Job} */
-const job = JSON.parse(process.argv[2] ?? '');
+const job: Job = JSON.parse(process.argv[2] ?? '');
 const { url, retryMs, quick, isShort } = job;
-const lib = job.competitor.startsWith('baseline') ? job.baseline : job.lib;
+const lib = job.competitor.startsWith('baseline') ? (job.baseline as string) : job.lib;
 const competitor = competitors.find(({ name }) => name === job.competitor);
 const work = [...workloads, calibration].find(({ name }) => name === job.work);
 if (!competitor || !work) throw new Error(`There is no ${job.work} with ${job.competitor}`);
 
-/** @param {import('../workloads/index.ts').RoundResult | { unavailable: string } | { error: Error }} message */
-function answer(message) {
+function answer(message: RoundResult | { unavailable: string } | { error: Error }) {
   // Waiting callers, timers and connections end with the process.
   process.send?.(message, () => process.exit());
 }
 
-/** @type {import('../workloads/index.ts').RoundContext} */
-const context = {
+const context: RoundContext = {
   url,
   lib,
   quick,
@@ -59,5 +58,5 @@ try {
     answer(await work.run(context, competitor));
   }
 } catch (error) {
-  answer(error instanceof UnavailableError ? { unavailable: error.message } : { error: /** @type {Error} */ (error) });
+  answer(error instanceof UnavailableError ? { unavailable: error.message } : { error: error as Error });
 }

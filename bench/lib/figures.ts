@@ -1,32 +1,27 @@
 import { currentOf, own, ownFair } from '../competitors/own.ts';
+import type { Row } from './rounds.ts';
 
-/**
- * @typedef {import('./rounds.ts').Row} Row
- * @typedef {Map<string, Row[]>} Results by work
- * @typedef {object} Held
- * @property {string} figure what has to hold
- * @property {boolean | undefined} held undefined: not measured, or not available
- * @property {string} seen
- */
+/** By work. */
+export type Results = Map<string, Row[]>;
+
+export interface Held {
+  /** What has to hold. */
+  figure: string;
+  /** Undefined: not measured, or not available. */
+  held: boolean | undefined;
+  seen: string;
+}
 
 const CONTENDED = ['burst-200', 'burst-1000', 'sustained-200', 'sustained-1000'];
 
-/**
- * The targets: counts of commands, and ratios to the baseline. Ratios to other libraries depend on the machine.
- *
- * @param {Results} results
- * @returns {Held[]}
- */
-export function figuresOf(results) {
-  /** @type {(work: string, name: string, competitor?: string) => number} */
-  const get = (work, name, competitor = own.name) =>
+/** The targets: counts of commands, and ratios to the baseline. Ratios to other libraries depend on the machine. */
+export function figuresOf(results: Results): Held[] {
+  const get: (work: string, name: string, competitor?: string) => number = (work, name, competitor = own.name) =>
     results.get(work)?.find((row) => row.competitor === competitor)?.figures[name] ?? NaN;
-  /** @type {(work: string, limit: number, competitor?: string) => Held} */
-  const commands = (work, limit, competitor) =>
+  const commands: (work: string, limit: number, competitor?: string) => Held = (work, limit, competitor) =>
     figure(`${work}: ≤ ${limit} commands per lock`, get(work, 'requestsPerOp', competitor), (seen) => seen <= limit);
-  /** @type {(work: string, baseline: string) => Held} */
-  const speed = (work, baseline) => {
-    const ratio = (/** @type {string} */ name) => get(work, name, currentOf(baseline)) / get(work, name, baseline);
+  const speed: (work: string, baseline: string) => Held = (work, baseline) => {
+    const ratio = (name: string) => get(work, name, currentOf(baseline)) / get(work, name, baseline);
     const faster = work === 'wake' ? 1 / ratio('p50') : ratio('opsPerSecond');
     return figure(`${work}: ≥ 0.95 × as fast as the ${baseline}`, faster, (seen) => seen >= 0.95);
   };
@@ -48,19 +43,13 @@ export function figuresOf(results) {
   ];
 }
 
-/**
- * @param {string} text
- * @param {number} seen NaN if it wasn't measured
- * @param {(seen: number) => boolean} holds
- * @returns {Held}
- */
-function figure(text, seen, holds) {
+/** @param seen NaN if it wasn't measured */
+function figure(text: string, seen: number, holds: (seen: number) => boolean): Held {
   if (Number.isNaN(seen)) return { figure: text, held: undefined, seen: '' };
   return { figure: text, held: holds(seen), seen: number(seen) };
 }
 
-/** @param {number} value */
-function number(value) {
+function number(value: number) {
   const digits = Math.abs(value) >= 100 || Number.isInteger(value) ? 0 : Math.abs(value) < 0.1 ? 3 : 2;
   return value.toLocaleString('en', { minimumFractionDigits: digits, maximumFractionDigits: digits });
 }

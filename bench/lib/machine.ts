@@ -7,11 +7,9 @@ import { bench } from './options.ts';
 /**
  * What the figures were measured on and with.
  *
- * @param {string} url
- * @param {string} lib the library's package folder
- * @returns {Promise<Record<string, string>>}
+ * @param lib the library's package folder
  */
-export async function machineOf(url, lib) {
+export async function machineOf(url: string, lib: string): Promise<Record<string, string>> {
   const redis = new Redis(url);
   const info = await redis.info('server');
   redis.disconnect();

@@ -1,11 +1,12 @@
-/**
- * What a round has found out; all of it is optional, since workloads differ.
- *
- * @typedef {{ [figure: string]: number | string | undefined }} RoundResult
- */
+import type { RedisCounters } from './redis-counters.ts';
 
-/** @returns {number} ms of CPU that this process has used */
-export function ownCpuMs() {
+/** What a round has found out; all of it is optional, since workloads differ. */
+export interface RoundResult {
+  [figure: string]: number | string | undefined;
+}
+
+/** @returns ms of CPU that this process has used */
+export function ownCpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;
 }
@@ -13,11 +14,12 @@ export function ownCpuMs() {
 /**
  * Runs something between two readings of the counters.
  *
- * @param {import('./redis-counters.ts').RedisCounters} counters
- * @param {() => Promise<{ ops: number, cpuMs?: number }>} run `cpuMs` when other processes did the work
- * @returns {Promise<RoundResult>}
+ * @param run `cpuMs` when other processes did the work
  */
-export async function measure(counters, run) {
+export async function measure(
+  counters: RedisCounters,
+  run: () => Promise<{ ops: number; cpuMs?: number }>,
+): Promise<RoundResult> {
   const before = await counters.read();
   const cpuBefore = ownCpuMs();
   const started = performance.now();

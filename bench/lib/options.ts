@@ -5,7 +5,7 @@ import { parseArgs } from 'node:util';
 export const bench = dirname(dirname(fileURLToPath(import.meta.url)));
 export const root = dirname(bench);
 
-/** @typedef {ReturnType<typeof readOptions>} Options */
+export type Options = ReturnType<typeof readOptions>;
 
 /** What the command line asks for. */
 export function readOptions() {
@@ -49,7 +49,6 @@ export function readOptions() {
   };
 }
 
-/** @param {string | undefined} text */
-function list(text) {
+function list(text: string | undefined) {
   return text?.split(',').map((name) => name.trim());
 }

@@ -12,10 +12,14 @@ const ON_NODES = {
 /**
  * The rows of figures in the manual and the README, which are found by their labels. `instead` names the competitors that
  * fill a row's columns, where they aren't those in the table's head.
- *
- * @type {[english: string, chinese: string, work: string, figure: string, instead?: Record<string, string>][]}
  */
-export const PAGE_ROWS = [
+export const PAGE_ROWS: [
+  english: string,
+  chinese: string,
+  work: string,
+  figure: string,
+  instead?: Record<string, string>,
+][] = [
   ['Locks/s: one caller, free keys', '每秒加锁：单个调用者，空闲键', 'single', RATE],
   ['Locks/s: 8 callers, a key each', '每秒加锁：8 个调用者，各用一个键', 'own-keys-8', RATE],
   ['Locks/s: 64 callers, a key each', '每秒加锁：64 个调用者，各用一个键', 'own-keys', RATE],

@@ -1,19 +1,17 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
+import type { Results } from './figures.ts';
 import { root } from './options.ts';
 import { PAGE_ROWS } from './page-rows.ts';
+import type { Run } from './report.ts';
 
 const MANUAL = ['docs/benchmark.md', 'docs/zh/benchmark.md'];
 const PAGES = [...MANUAL, 'README.md', 'README.zh.md'];
 const TABLE = /^\|.*(?:\n\|.*)+/gm;
 
-/**
- * Replaces the figures and the hardware in the manual and the README. Their text stays.
- *
- * @param {Pick<import('./report.ts').Run, 'results' | 'machine'>} run
- */
-export async function writePages({ results, machine }) {
+/** Replaces the figures and the hardware in the manual and the README. Their text stays. */
+export async function writePages({ results, machine }: Pick<Run, 'results' | 'machine'>) {
   await rewrite(PAGES, (text) =>
     text
       .replace(
@@ -27,12 +25,11 @@ export async function writePages({ results, machine }) {
 /**
  * Replaces the figures in the table that follows a command in the manual.
  *
- * @param {string} command
- * @param {string[][]} rows the figures of each row, in the order in which it shows them
- * @param {number} [labels] how many columns come before the figures
+ * @param rows the figures of each row, in the order in which it shows them
+ * @param labels how many columns come before the figures
  */
-export async function writeTable(command, rows, labels = 1) {
-  const fill = (/** @type {string} */ line, /** @type {number} */ row) => {
+export async function writeTable(command: string, rows: string[][], labels = 1) {
+  const fill = (line: string, row: number) => {
     const cells = cellsIn(line);
     const figures = [...(rows[row] ?? [])];
     const values = cells
@@ -51,13 +48,12 @@ export async function writeTable(command, rows, labels = 1) {
   });
 }
 
-/** As the pages show a figure. @param {number} value */
-export function rounded(value) {
+/** As the pages show a figure. */
+export function rounded(value: number) {
   return value.toLocaleString('en', { maximumSignificantDigits: 2 });
 }
 
-/** @param {string[]} pages @param {(text: string) => string} change */
-async function rewrite(pages, change) {
+async function rewrite(pages: string[], change: (text: string) => string) {
   for (const page of pages) {
     const filepath = join(root, page);
     const text = change(readFileSync(filepath, 'utf8'));
@@ -65,29 +61,29 @@ async function rewrite(pages, change) {
   }
 }
 
-/** @param {string} table @param {import('./figures.ts').Results} results */
-function filled(table, results) {
+function filled(table: string, results: Results) {
   const lines = table.split('\n');
-  const [, ...columns] = cellsIn(lines[0]);
-  const fill = (/** @type {string} */ line) => {
-    const [label] = cellsIn(line);
-    const [, , work, figure, instead] = PAGE_ROWS.find((row) => row.slice(0, 2).includes(label)) ?? [];
-    if (!results.has(work)) return line;
+  const [, ...columns] = cellsIn(lines[0] ?? '');
+  const fill = (line: string) => {
+    const [label = ''] = cellsIn(line);
+    const [, , work = '', figure = '', instead] = PAGE_ROWS.find((row) => row.slice(0, 2).includes(label)) ?? [];
+    const rows = results.get(work);
+    if (!rows) return line;
     const cells = columns.map((column) => {
       const name = instead ? instead[column] : column;
-      const figures = results.get(work).find(({ competitor }) => competitor === name)?.figures ?? {};
-      if (figures[figure] === undefined) return '–';
+      const figures = rows.find(({ competitor }) => competitor === name)?.figures ?? {};
+      const { [figure]: value, testMs = Infinity } = figures;
+      if (value === undefined) return '–';
       // A wait that lasted for the whole test would have gone on.
-      const isLowerBound = ['p99', 'max'].includes(figure) && figures[figure] >= 0.95 * figures.testMs;
-      return `${isLowerBound ? '≥ ' : ''}${rounded(figures[figure])}`;
+      const isLowerBound = ['p99', 'max'].includes(figure) && value >= 0.95 * testMs;
+      return `${isLowerBound ? '≥ ' : ''}${rounded(value)}`;
     });
     return `| ${label} | ${cells.join(' | ')} |`;
   };
   return lines.map(fill).join('\n');
 }
 
-/** @param {string} line */
-function cellsIn(line) {
+function cellsIn(line: string) {
   return line
     .split('|')
     .slice(1, -1)

@@ -1,28 +1,23 @@
 import { textTable } from '../../testkit/table.ts';
-import { workloads } from '../workloads/index.ts';
+import { workloads, type Workload } from '../workloads/index.ts';
+import type { Held, Results } from './figures.ts';
 import { cellsOf, usualColumns } from './table.ts';
 
-/**
- * @typedef {object} Run
- * @property {Record<string, string>} machine
- * @property {number} minutes
- * @property {boolean} quick
- * @property {import('./figures.ts').Results} results
- * @property {import('./figures.ts').Held[]} figures
- * @property {string[]} doubts
- */
-
-/** @param {string} name */
-function workOf(name) {
-  return /** @type {import('../workloads/index.ts').Workload} */ (workloads.find((work) => work.name === name));
+export interface Run {
+  machine: Record<string, string>;
+  minutes: number;
+  quick: boolean;
+  results: Results;
+  figures: Held[];
+  doubts: string[];
 }
 
-/**
- * For a terminal.
- *
- * @param {Run} run
- */
-export function textReport({ results, figures, doubts, minutes }) {
+function workOf(name: string) {
+  return workloads.find((work) => work.name === name) as Workload;
+}
+
+/** For a terminal. */
+export function textReport({ results, figures, doubts, minutes }: Run) {
   const tables = Array.from(results, ([name, rows]) => {
     const { title, columns = usualColumns } = workOf(name);
     const cells = cellsOf(rows, columns);
@@ -34,11 +29,7 @@ export function textReport({ results, figures, doubts, minutes }) {
   return `${[...tables, lines.join('\n'), ...doubts, `The run took ${minutes} minutes.`].join('\n\n')}\n`;
 }
 
-/**
- * For --json.
- *
- * @param {Run} run
- */
-export function jsonReport({ results, ...rest }) {
+/** For --json. */
+export function jsonReport({ results, ...rest }: Run) {
   return JSON.stringify({ ...rest, works: Object.fromEntries(results) });
 }

@@ -1,17 +1,22 @@
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Competitor } from '../competitors/index.ts';
+import type { Workload } from '../workloads/index.ts';
 import { median } from './numbers.ts';
-import { startChild } from './start-child.ts';
+import { startChild, type Job } from './start-child.ts';
 
-/**
- * @typedef {object} Row what all rounds of a competitor say
- * @property {string} competitor
- * @property {import('../competitors/index.ts').Competitor['group']} group
- * @property {number} rounds
- * @property {string} [unavailable] why it cannot do the work
- * @property {string} [error]
- * @property {{ [figure: string]: number }} figures medians; sums of what must not happen
- */
+/** What all rounds of a competitor say. */
+export interface Row {
+  competitor: string;
+  group: Competitor['group'];
+  rounds: number;
+  /** Why it cannot do the work. */
+  unavailable?: string;
+  error?: string;
+  /** Medians; sums of what must not happen. */
+  figures: { [figure: string]: number };
+}
 
 const sums = new Set(['failures', 'cutOff', 'bursts', 'publishes']);
 const highest = new Set(['max']);
@@ -22,20 +27,12 @@ const ROUNDS_PER_PROCESS = 7;
 /** A round takes a minute or two at most. */
 const limitMs = 300_000;
 
-/**
- * @param {import('./start-child.ts').Job} job
- * @returns {Promise<Record<string, unknown>>}
- */
-export async function runRound(job) {
+export async function runRound(job: Job): Promise<Record<string, unknown>> {
   const child = startChild(job);
   return resultOf(child).finally(() => child.kill('SIGKILL'));
 }
 
-/**
- * @param {import('node:child_process').ChildProcess} child
- * @returns {Promise<Record<string, unknown>>}
- */
-async function resultOf(child) {
+async function resultOf(child: ChildProcess): Promise<Record<string, unknown>> {
   const done = new AbortController();
   const { signal } = done;
   return Promise.race([
@@ -45,26 +42,20 @@ async function resultOf(child) {
   ]).finally(() => done.abort());
 }
 
-/**
- * Rounds of all competitors, alternating, so that a change of the machine meets all of them.
- *
- * @param {import('../workloads/index.ts').Workload} work
- * @param {import('../competitors/index.ts').Competitor[]} competitors
- * @param {number} rounds
- * @param {(competitor: string) => Omit<import('./start-child.ts').Job, 'work' | 'competitor'>} jobFor
- * @param {(round: number, competitor: string) => void} tell
- * @returns {Promise<Row[]>}
- */
-export async function runWorkload(work, competitors, rounds, jobFor, tell) {
-  /** @type {Map<string, Record<string, unknown>[]>} */
-  const results = new Map(competitors.map(({ name }) => [name, []]));
+/** Rounds of all competitors, alternating, so that a change of the machine meets all of them. */
+export async function runWorkload(
+  work: Workload,
+  competitors: Competitor[],
+  rounds: number,
+  jobFor: (competitor: string) => Omit<Job, 'work' | 'competitor'>,
+  tell: (round: number, competitor: string) => void,
+): Promise<Row[]> {
+  const results: Map<string, Record<string, unknown>[]> = new Map(competitors.map(({ name }) => [name, []]));
   const names = [...results.keys()];
-  /** @type {Map<string, import('node:child_process').ChildProcess>} */
-  const warm = new Map();
-  const runWarm = (/** @type {import('./start-child.ts').Job} */ job) => {
-    if (warm.has(job.competitor)) warm.get(job.competitor).send('again');
-    else warm.set(job.competitor, startChild(job));
-    return resultOf(warm.get(job.competitor));
+  const warm = new Map<string, ChildProcess>();
+  const runWarm = (job: Job) => {
+    warm.get(job.competitor)?.send('again');
+    return resultOf(warm.getOrInsertComputed(job.competitor, () => startChild(job)));
   };
   const run = work.staysWarm ? runWarm : runRound;
   const stopWarm = () => {
@@ -86,18 +77,13 @@ export async function runWorkload(work, competitors, rounds, jobFor, tell) {
   return competitors.map(({ name, group }) => ({ competitor: name, group, ...summary(results.get(name) ?? []) }));
 }
 
-/**
- * @param {Record<string, unknown>[]} results
- * @returns {Pick<Row, 'rounds' | 'unavailable' | 'error' | 'figures'>}
- */
-function summary(results) {
+function summary(results: Record<string, unknown>[]): Pick<Row, 'rounds' | 'unavailable' | 'error' | 'figures'> {
   const failed = results.find((result) => 'unavailable' in result || 'error' in result);
   if (failed) {
-    const { unavailable, error } = /** @type {{ unavailable?: string, error?: Error }} */ (failed);
+    const { unavailable, error } = failed as { unavailable?: string; error?: Error };
     return { rounds: results.length, figures: {}, ...(error ? { error: error.message } : { unavailable }) };
   }
-  /** @type {Row['figures']} */
-  const figures = {};
+  const figures: Row['figures'] = {};
   for (const name of Object.keys(results[0] ?? {})) {
     const values = results.map((result) => Number(result[name]));
     if (sums.has(name)) figures[name] = values.reduce((sum, value) => sum + value, 0);

@@ -2,15 +2,12 @@ import { cpSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from
 import { join } from 'node:path';
 import { npm, run } from '../../testkit/run.mjs';
 import { findRedisServer } from '../../testkit/servers/index.ts';
-import { bench, root } from './options.ts';
+import { bench, root, type Options } from './options.ts';
 import { setUpLibrary } from '../../scripts/setup/build.mjs';
+import type { Cleanup } from '../../testkit/cleanup.ts';
 
-/**
- * Makes sure of everything that the benchmark needs. No imports from npm: they may not be there yet.
- *
- * @param {Pick<import('./options.ts').Options, 'ownLib'>} options
- */
-export async function setUp({ ownLib }) {
+/** Makes sure of everything that the benchmark needs. No imports from npm: they may not be there yet. */
+export async function setUp({ ownLib }: Pick<Options, 'ownLib'>) {
   if (!existsSync(join(root, 'node_modules')) || !findRedisServer()) {
     say('Setting up …');
     await run(process.execPath, ['scripts/setup/index.mjs']);
@@ -25,11 +22,8 @@ export async function setUp({ ownLib }) {
 /**
  * Copies another build into this checkout for the run, and returns the folder to load it from. In its own folder, it would
  * find its own Nest and ioredis, or none.
- *
- * @param {string} folder
- * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
  */
-export function localBuild(folder, cleanup) {
+export function localBuild(folder: string, cleanup: Cleanup) {
   if (folder === root) return root;
   // Not in bench/, which has the peers' Redis clients.
   const copy = mkdtempSync(join(root, '.bench-'));
@@ -46,7 +40,6 @@ function hasPeers() {
   return existsSync(installed) && statSync(installed).mtimeMs >= statSync(join(bench, 'package-lock.json')).mtimeMs;
 }
 
-/** @param {string} text */
-function say(text) {
+function say(text: string) {
   process.stderr.write(`${text}\n`);
 }

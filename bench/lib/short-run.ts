@@ -8,10 +8,8 @@ const ON_NODES = [`${OWN}, 5 nodes`, 'a bare majority', 'redis-semaphore, Redloc
 /**
  * What runs by default, by workload: the libraries that the README compares, and the fastest other peer. A baseline runs
  * wherever this library does.
- *
- * @type {Record<string, string[]>}
  */
-export const SHORT_RUN = {
+export const SHORT_RUN: Record<string, string[]> = {
   single: [OWN, 'floor', ...IN_README],
   'own-keys-8': [OWN, 'floor', ...FASTEST],
   'own-keys': [OWN, `${OWN}, metrics`, 'floor', ...IN_README, 'simple-redis-mutex', '@redis-kit/lock'],

@@ -6,10 +6,10 @@ export const DELAY_MS = 1;
 /**
  * Starts a proxy that delays every command. It ends with its process.
  *
- * @param {string} url of a Redis on this machine
- * @returns {Promise<string>} the URL of the proxy
+ * @param url of a Redis on this machine
+ * @returns the URL of the proxy
  */
-export async function startSlowLink(url) {
+export async function startSlowLink(url: string): Promise<string> {
   const network = await Network.to(Number(new URL(url).port));
   network.isPrecise = true;
   network.delay('commands', () => DELAY_MS);

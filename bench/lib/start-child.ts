@@ -1,24 +1,26 @@
-import { fork } from 'node:child_process';
+import { fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-/**
- * @typedef {object} Job what a process of the benchmark is to do
- * @property {string} url of Redis
- * @property {string} lib
- * @property {string} [baseline] the build to compare with
- * @property {boolean} isShort
- * @property {number} retryMs
- * @property {boolean} quick
- * @property {string} work
- * @property {string} competitor
- * @property {string[]} nested see RedisCounters
- * @property {'round' | 'worker'} [role]
- */
+/** What a process of the benchmark is to do. */
+export interface Job {
+  /** Of Redis. */
+  url: string;
+  lib: string;
+  /** The build to compare with. */
+  baseline?: string;
+  isShort: boolean;
+  retryMs: number;
+  quick: boolean;
+  work: string;
+  competitor: string;
+  /** See RedisCounters. */
+  nested: string[];
+  role?: 'round' | 'worker';
+}
 
 const script = fileURLToPath(new URL('child.ts', import.meta.url));
 
-/** @type {Set<import('node:child_process').ChildProcess>} */
-const running = new Set();
+const running = new Set<ChildProcess>();
 let over = false;
 
 /** Ends all of them, and starts no more. */
@@ -27,8 +29,7 @@ export function stopChildren() {
   for (const child of running) child.kill('SIGKILL');
 }
 
-/** @param {Job} job */
-export function startChild(job) {
+export function startChild(job: Job) {
   if (over) throw new Error('The benchmark is being stopped');
   const child = fork(script, [JSON.stringify(job)], {
     // V8 shrinks the heap of a process that idles while the others warm up, and that process then stays slower.

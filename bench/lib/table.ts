@@ -1,9 +1,9 @@
-/** @typedef {import('../workloads/index.ts').Column} Column */
+import type { Column } from '../workloads/index.ts';
+import type { Row } from './rounds.ts';
 
 const wantedBursts = 50;
 
-/** @type {Column[]} */
-export const usualColumns = [
+export const usualColumns: Column[] = [
   { title: 'ops/s', figure: 'opsPerSecond' },
   { title: 'p50 wait, ms', figure: 'p50', digits: 3 },
   { title: 'p99 wait, ms', figure: 'p99', digits: 3 },
@@ -13,12 +13,8 @@ export const usualColumns = [
   { title: 'own CPU, µs/op', figure: 'ownCpuUsPerOp', digits: 1 },
 ];
 
-/**
- * @param {import('./rounds.ts').Row[]} rows
- * @param {Column[]} columns
- * @returns {string[][]} the head first
- */
-export function cellsOf(rows, columns) {
+/** @returns the head first */
+export function cellsOf(rows: Row[], columns: Column[]): string[][] {
   const remarks = rows.map(remarkOf);
   const remarked = remarks.some((remark) => remark !== '');
   const head = ['', ...columns.map(({ title }) => title), ...(remarked ? ['remarks'] : [])];
@@ -30,17 +26,12 @@ export function cellsOf(rows, columns) {
   return [head, ...body];
 }
 
-/**
- * @param {number | undefined} value
- * @param {number} digits
- */
-function cell(value, digits) {
+function cell(value: number | undefined, digits: number) {
   if (value === undefined || Number.isNaN(value)) return '–';
   return value.toLocaleString('en', { minimumFractionDigits: digits, maximumFractionDigits: digits });
 }
 
-/** @param {import('./rounds.ts').Row} row */
-function remarkOf({ unavailable, error, figures }) {
+function remarkOf({ unavailable, error, figures }: Row) {
   if (unavailable !== undefined) return 'not available';
   if (error !== undefined) return error;
   const { failures = 0, cutOff = 0, bursts = 0 } = figures;

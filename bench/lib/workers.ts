@@ -1,29 +1,24 @@
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { UnavailableError } from '../competitors/unavailable.ts';
-import { startChild } from './start-child.ts';
+import { startChild, type Job } from './start-child.ts';
 
-/**
- * @typedef {object} WorkerSide what a worker process says and hears
- * @property {(name: string, value?: unknown) => void} send
- * @property {(name: string) => Promise<unknown>} told
- */
+/** What a worker process says and hears. */
+export interface WorkerSide {
+  send: (name: string, value?: unknown) => void;
+  told: (name: string) => Promise<unknown>;
+}
 
 /** Processes that do the same at the same time. */
 export class Workers {
   #children;
-  #failed;
+  #failed: Promise<never>;
 
-  /**
-   * @param {number} count
-   * @param {import('./start-child.ts').Job} job
-   */
-  constructor(count, job) {
+  constructor(count: number, job: Job) {
     this.#children = Array.from({ length: count }, () => startChild({ ...job, role: 'worker' }));
-    /** @type {Promise<never>} */
     this.#failed = new Promise((_, reject) => {
       for (const child of this.#children) {
-        child.on('message', (/** @type {{ error?: Error, unavailable?: string }} */ { error, unavailable }) => {
+        child.on('message', ({ error, unavailable }: { error?: Error; unavailable?: string }) => {
           if (error) reject(error);
           if (unavailable !== undefined) reject(new UnavailableError(unavailable));
         });
@@ -33,18 +28,12 @@ export class Workers {
     this.#failed.catch(() => {}); // they may also end when nobody asks any more
   }
 
-  /** @param {string} name @param {unknown} [value] */
-  send(name, value) {
+  send(name: string, value?: unknown) {
     for (const child of this.#children) child.send({ name, value });
   }
 
-  /**
-   * Waits until each of them has said it.
-   *
-   * @param {string} name
-   * @returns {Promise<unknown[]>}
-   */
-  async all(name) {
+  /** Waits until each of them has said it. */
+  async all(name: string): Promise<unknown[]> {
     const said = this.#children.map(async (child) => {
       for (;;) {
         const [message] = await once(child, 'message');
@@ -54,8 +43,7 @@ export class Workers {
     return Promise.race([Promise.all(said), this.#failed]);
   }
 
-  /** @param {number} ms */
-  async during(ms) {
+  async during(ms: number) {
     await Promise.race([delay(ms), this.#failed]);
   }
 
@@ -64,8 +52,7 @@ export class Workers {
   }
 }
 
-/** @returns {WorkerSide} */
-export function workerSide() {
+export function workerSide(): WorkerSide {
   return {
     send: (name, value) => process.send?.({ name, value }),
     async told(name) {

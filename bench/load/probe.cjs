@@ -14,7 +14,7 @@ async function measure(names) {
 void (async () => {
   const { user, system } = process.cpuUsage();
   const base = await measure(['reflect-metadata', '@nestjs/common', '@nestjs/core', 'ioredis']);
-  const own = await measure([process.argv[3]]);
+  const own = await measure(process.argv.slice(3));
   const baseMs = (user + system) / 1000 + base.ms;
   process.stdout.write(
     JSON.stringify([baseMs, own.ms, own.ms / baseMs, (own.heapUsed - base.heapUsed) / 1e6, (own.rss - base.rss) / 1e6]),

@@ -1,22 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { LockUser } from '../competitors/index.ts';
 import { Exclusion } from '../lib/exclusion.ts';
 import { measure } from '../lib/measure.ts';
 import { waitsOf } from '../lib/numbers.ts';
+import type { Workload } from './index.ts';
 import { waiting } from './takes.ts';
 
-/**
- * All callers want the same key at once, each of them once.
- *
- * @param {import('../competitors/index.ts').LockUser} user
- * @param {string} key
- * @param {number} count
- * @param {number} cutOffMs
- */
-async function burst(user, key, count, cutOffMs) {
+/** All callers want the same key at once, each of them once. */
+async function burst(user: LockUser, key: string, count: number, cutOffMs: number) {
   const exclusion = new Exclusion(1);
   const started = performance.now();
-  /** @type {number[]} */
-  const waits = [];
+  const waits: number[] = [];
   let failures = 0;
   let over = false;
   const caller = async () => {
@@ -46,13 +40,15 @@ async function burst(user, key, count, cutOffMs) {
   return { waits, waiting, failures, ms, cut };
 }
 
-/**
- * @param {number} count
- * @param {object} options
- * @param {number} options.retryMs shorter is better here: nobody comes back
- * @returns {import('./index.ts').Workload}
- */
-function burstOf(count, { retryMs }) {
+function burstOf(
+  count: number,
+  {
+    retryMs,
+  }: {
+    /** Shorter is better here: nobody comes back. */
+    retryMs: number;
+  },
+): Workload {
   return {
     name: `burst-${count}`,
     title: `${count.toLocaleString('en')} callers of one process on one key, once each`,
@@ -62,8 +58,7 @@ function burstOf(count, { retryMs }) {
       const user = await open();
       const warm = performance.now() + 300;
       for (let turn = 0; performance.now() < warm; turn++) await burst(user, `warm-up:${turn}`, 50, cutOffMs);
-      /** @type {Awaited<ReturnType<typeof burst>>[]} */
-      const done = [];
+      const done: Awaited<ReturnType<typeof burst>>[] = [];
       const result = await measure(counters, async () => {
         const started = performance.now();
         for (let turn = 0; performance.now() - started < 1_000 * seconds && !done.at(-1)?.cut; turn++) {
@@ -77,7 +72,7 @@ function burstOf(count, { retryMs }) {
       return {
         ...result,
         ...waits,
-        opsPerSecond: (1_000 * result.ops) / ms,
+        opsPerSecond: (1_000 * Number(result.ops)) / ms,
         bursts: done.length,
         cutOff: done.filter(({ cut }) => cut).length,
         failures: done.reduce((sum, { failures }) => sum + failures, 0),

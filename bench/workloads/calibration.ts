@@ -1,26 +1,25 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
+import type { Workload } from './index.ts';
 
 /**
  * Runs before the workloads, to find out which commands a competitor sends from inside of its scripts only. The
  * counters of Redis count those too, MONITOR tells them apart, and would slow down a round that is measured.
- *
- * @type {import('./index.ts').Workload}
  */
-export const calibration = {
+export const calibration: Workload = {
   name: 'calibration',
   title: 'Which commands are requests',
   takes: () => true,
   rounds: 1,
   async run({ open, url }, { waits }) {
     const users = [await open(), await open()];
-    const once = async (/** @type {number} */ caller, /** @type {string} */ key) => {
+    const once = async (caller: number, key: string) => {
       const release = await users[caller % 2]?.acquire(key);
       await delay(1);
       await release?.();
     };
     const callers = waits === false ? 1 : 20;
-    const contend = async (/** @type {number} */ caller) => {
+    const contend = async (caller: number) => {
       for (let turn = 0; turn < 3; turn++) await once(caller, 'key');
       await once(caller, `key:${caller}`);
     };
@@ -28,11 +27,9 @@ export const calibration = {
     await all(); // what is sent once, when a connection is made, is no part of an operation
     const redis = new Redis(url);
     const monitor = await redis.monitor();
-    /** @type {Set<string>} */
-    const sent = new Set();
-    /** @type {Set<string>} */
-    const nested = new Set();
-    monitor.on('monitor', (_time, /** @type {string[]} */ [name = ''], /** @type {string} */ source) => {
+    const sent = new Set<string>();
+    const nested = new Set<string>();
+    monitor.on('monitor', (_time, [name = '']: string[], source: string) => {
       (source === 'lua' ? nested : sent).add(name.toLowerCase());
     });
     await all();

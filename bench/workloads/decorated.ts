@@ -1,13 +1,10 @@
 import { importLibrary, own } from '../competitors/own.ts';
 import { median } from '../lib/numbers.ts';
+import type { Workload } from './index.ts';
 
 const slices = 10;
 
-/**
- * @param {() => Promise<unknown>} call
- * @param {number} ms
- */
-async function usACall(call, ms) {
+async function usACall(call: () => Promise<unknown>, ms: number) {
   const started = performance.now();
   let calls = 0;
   while (performance.now() - started < ms) {
@@ -17,8 +14,7 @@ async function usACall(call, ms) {
   return (1_000 * (performance.now() - started)) / calls;
 }
 
-/** @type {import('./index.ts').Workload} */
-export const decorated = {
+export const decorated: Workload = {
   name: 'decorated',
   title: '`@Locked` on a provider, over the bare client (in memory: without Redis)',
   takes: ({ name }) => name === own.name,
@@ -32,7 +28,7 @@ export const decorated = {
     const { attachLocks } = await importLibrary(lib, 'testing/index.js');
     const client = createLockClient({ store: 'memory' });
     let inside = 0;
-    const body = async (/** @type {number} */ id) => {
+    const body = async (id: number) => {
       if (++inside > 1) throw new Error('Mutual exclusion is broken: two calls are inside');
       await Promise.resolve();
       inside--;
@@ -40,13 +36,12 @@ export const decorated = {
     };
 
     class Service {
-      /** @param {number} id */
-      async work(id) {
+      async work(id: number) {
         return body(id);
       }
     }
     // What the compiler makes of `@Locked('k:<id>')` over the method.
-    const descriptor = /** @type {PropertyDescriptor} */ (Object.getOwnPropertyDescriptor(Service.prototype, 'work'));
+    const descriptor = Object.getOwnPropertyDescriptor(Service.prototype, 'work') as PropertyDescriptor;
     Locked('k:<id>')(Service.prototype, 'work', descriptor);
     Object.defineProperty(Service.prototype, 'work', descriptor);
     const service = attachLocks(new Service(), client);
@@ -56,8 +51,7 @@ export const decorated = {
     const locked = async () => service.work(++id % 1_000);
     await usACall(bare, 200);
     await usACall(locked, 200);
-    /** @type {{ bare: number, locked: number }[]} */
-    const results = [];
+    const results: { bare: number; locked: number }[] = [];
     for (let slice = 0; slice < slices; slice++) {
       const ms = (1_000 * seconds) / slices / 2;
       results.push({ bare: await usACall(bare, ms), locked: await usACall(locked, ms) });

@@ -1,13 +1,9 @@
 import { ownFair } from '../competitors/own.ts';
+import type { Workload } from './index.ts';
 import { sustain } from './sustained.ts';
 
-/**
- * What order costs must not depend on how many wait.
- *
- * @param {number} count
- * @returns {import('./index.ts').Workload}
- */
-function fairWith(count) {
+/** What order costs must not depend on how many wait. */
+function fairWith(count: number): Workload {
   return {
     name: `fair-${count}`,
     title: `\`fair: true\`: ${count.toLocaleString('en')} callers of one process on one key, again and again`,

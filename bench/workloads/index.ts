@@ -1,37 +1,7 @@
-/**
- * @typedef {import('../competitors/index.ts').Competitor} Competitor
- * @typedef {import('../lib/measure.ts').RoundResult} RoundResult
- *
- * @typedef {object} RoundContext what a round gets, in a process of its own
- * @property {string} url
- * @property {string} lib the library's package folder
- * @property {import('../lib/redis-counters.ts').RedisCounters} counters
- * @property {(options?: Partial<import('../competitors/index.ts').OpenOptions>, url?: string) => Promise<import('../competitors/index.ts').LockUser>} open
- *   a new client of the competitor
- * @property {(count: number, body: (workers: import('../lib/workers.ts').Workers) => Promise<RoundResult>) => Promise<RoundResult>} withWorkers
- *   processes with a client each, see the work's `worker`
- * @property {(warmUpMs: number, round: (ms: number) => Promise<RoundResult>) => Promise<never>} repeat
- *   for a work that `staysWarm`: warms up once, then runs a short round whenever it's this competitor's turn
- * @property {boolean} quick
- * @property {number} seconds how long a round is at least
- * @property {number} cutOffMs when a burst is given up
- *
- * @typedef {object} Column
- * @property {string} title
- * @property {string} figure of the round's result
- * @property {number} [digits]
- *
- * @typedef {object} Workload
- * @property {string} name for --only
- * @property {string} title
- * @property {(competitor: Competitor) => boolean} takes whether this competitor does this work
- * @property {number} [retryMs] how often the peers that poll ask again, where another pause makes them faster
- * @property {boolean} [staysWarm] one process per competitor runs many short rounds; see `repeat`
- * @property {Column[]} [columns] instead of the usual ones
- * @property {number} [rounds] instead of the usual number
- * @property {(context: RoundContext, competitor: Competitor) => Promise<RoundResult>} run
- * @property {(context: RoundContext, worker: import('../lib/workers.ts').WorkerSide) => Promise<void>} [worker]
- */
+import type { Competitor, LockUser, OpenOptions } from '../competitors/index.ts';
+import type { RoundResult } from '../lib/measure.ts';
+import type { RedisCounters } from '../lib/redis-counters.ts';
+import type { WorkerSide, Workers } from '../lib/workers.ts';
 import { burst1000, burst200 } from './burst.ts';
 import { fairWorkloads } from './fair.ts';
 import { decorated } from './decorated.ts';
@@ -46,11 +16,55 @@ import { distant } from './distant.ts';
 import { replicated } from './replicated.ts';
 import { routeWorkloads } from './route.ts';
 
+/** What a round gets, in a process of its own. */
+export interface RoundContext {
+  url: string;
+  /** The library's package folder. */
+  lib: string;
+  counters: RedisCounters;
+  /** A new client of the competitor. */
+  open: (options?: Partial<OpenOptions>, url?: string) => Promise<LockUser>;
+  /** Processes with a client each, see the work's `worker`. */
+  withWorkers: (count: number, body: (workers: Workers) => Promise<RoundResult>) => Promise<RoundResult>;
+  /** For a work that `staysWarm`: warms up once, then runs a short round whenever it's this competitor's turn. */
+  repeat: (warmUpMs: number, round: (ms: number) => Promise<RoundResult>) => Promise<never>;
+  quick: boolean;
+  /** How long a round is at least. */
+  seconds: number;
+  /** When a burst is given up. */
+  cutOffMs: number;
+}
+
+export interface Column {
+  title: string;
+  /** Of the round's result. */
+  figure: string;
+  digits?: number;
+}
+
+export interface Workload {
+  /** For --only. */
+  name: string;
+  title: string;
+  /** Whether this competitor does this work. */
+  takes: (competitor: Competitor) => boolean;
+  /** How often the peers that poll ask again, where another pause makes them faster. */
+  retryMs?: number;
+  /** One process per competitor runs many short rounds; see `repeat`. */
+  staysWarm?: boolean;
+  /** Instead of the usual ones. */
+  columns?: Column[];
+  /** Instead of the usual number. */
+  rounds?: number;
+  run: (context: RoundContext, competitor: Competitor) => Promise<RoundResult>;
+  worker?: (context: RoundContext, worker: WorkerSide) => Promise<void>;
+}
+
 /** The shortest default among the peers. */
 export const defaultRetryMs = 10;
 
-/** @type {Workload[]} a new work needs its file and a line here */
-export const workloads = [
+/** A new work needs its file and a line here. */
+export const workloads: Workload[] = [
   single,
   ownKeys8,
   ownKeys,

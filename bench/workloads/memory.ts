@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { median } from '../lib/numbers.ts';
+import type { Workload } from './index.ts';
 import { waiting } from './takes.ts';
 
 const count = 10_000;
@@ -14,8 +15,7 @@ async function heapBytes() {
   return median(readings);
 }
 
-/** @type {import('./index.ts').Workload} */
-export const memory = {
+export const memory: Workload = {
   name: 'memory',
   title: `Memory of a caller that waits (${count.toLocaleString('en')} wait for one key)`,
   takes: waiting,

@@ -1,5 +1,6 @@
 import { Callers } from '../lib/callers.ts';
 import { waitsOf } from '../lib/numbers.ts';
+import type { RoundContext, Workload } from './index.ts';
 
 /** For workloads with servers of their own, whose commands aren't counted. */
 export const columns = [
@@ -8,12 +9,8 @@ export const columns = [
   { title: 'p99 wait, ms', figure: 'p99', digits: 3 },
 ];
 
-/**
- * One caller on servers that the competitor has started itself.
- *
- * @param {import('./index.ts').RoundContext} context
- */
-async function one({ open, seconds, quick }) {
+/** One caller on servers that the competitor has started itself. */
+async function one({ open, seconds, quick }: RoundContext) {
   const callers = new Callers(await open());
   callers.start(1, (_, turn) => `key:${turn}`);
   await callers.during(quick ? 200 : 500);
@@ -24,8 +21,7 @@ async function one({ open, seconds, quick }) {
   return { ops, opsPerSecond, ...waitsOf(callers.waits), failures: callers.failures };
 }
 
-/** @type {import('./index.ts').Workload} */
-export const nodes = {
+export const nodes: Workload = {
   name: 'nodes',
   title: 'One caller, a new key each time, on five independent servers',
   takes: ({ group }) => group === 'nodes',

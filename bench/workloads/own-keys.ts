@@ -2,18 +2,21 @@ import { startCluster } from '../../testkit/topologies/index.ts';
 import { Callers } from '../lib/callers.ts';
 import { measure } from '../lib/measure.ts';
 import { waitsOf } from '../lib/numbers.ts';
+import type { RoundContext, Workload } from './index.ts';
 import { columns } from './nodes.ts';
 import { isOwn, locks } from './takes.ts';
 
 /**
  * Callers of one process that never have to wait for each other.
  *
- * @param {import('./index.ts').RoundContext} context
- * @param {number} count
- * @param {(caller: number, turn: number) => string} keyOf
- * @param {number} [limit] how many callers of a key may be inside
+ * @param limit how many callers of a key may be inside
  */
-export async function onFreeKeys({ open, counters, repeat }, count, keyOf, limit = 1) {
+export async function onFreeKeys(
+  { open, counters, repeat }: RoundContext,
+  count: number,
+  keyOf: (caller: number, turn: number) => string,
+  limit = 1,
+) {
   const user = await open();
   return repeat(3_000, async (ms) => {
     const callers = new Callers(user, 0, limit);
@@ -28,8 +31,7 @@ export async function onFreeKeys({ open, counters, repeat }, count, keyOf, limit
   });
 }
 
-/** @type {import('./index.ts').Workload} */
-export const single = {
+export const single: Workload = {
   name: 'single',
   title: 'One caller, a new key each time',
   takes: (competitor) => locks(competitor) || competitor.group === 'single',
@@ -37,8 +39,7 @@ export const single = {
   run: (context) => onFreeKeys(context, 1, (_, turn) => `key:${turn}`),
 };
 
-/** @type {import('./index.ts').Workload} */
-export const ownKeys = {
+export const ownKeys: Workload = {
   name: 'own-keys',
   title: '64 callers of one process, each on a key of its own',
   takes: (competitor) => locks(competitor) || competitor.group === 'metrics',
@@ -46,8 +47,7 @@ export const ownKeys = {
   run: (context) => onFreeKeys(context, 64, (caller) => `key:${caller}`),
 };
 
-/** @type {import('./index.ts').Workload} */
-export const ownKeys8 = {
+export const ownKeys8: Workload = {
   name: 'own-keys-8',
   title: '8 callers of one process, each on a key of its own',
   takes: locks,
@@ -55,16 +55,14 @@ export const ownKeys8 = {
   run: (context) => onFreeKeys(context, 8, (caller) => `key:${caller}`),
 };
 
-/** @type {import('./index.ts').Workload} */
-export const ownKeysSemaphore = {
+export const ownKeysSemaphore: Workload = {
   ...ownKeys,
   name: 'own-keys-semaphore',
   title: '64 callers of one process, each on a semaphore of its own',
   takes: ({ group }) => group === 'semaphore',
 };
 
-/** @type {import('./index.ts').Workload} */
-export const ownKeysCluster = {
+export const ownKeysCluster: Workload = {
   ...ownKeys,
   name: 'own-keys-cluster',
   title: `${ownKeys.title}, in a Cluster of three masters`,
@@ -76,8 +74,7 @@ export const ownKeysCluster = {
   },
 };
 
-/** @type {import('./index.ts').Workload} */
-export const ownKeysNodes = {
+export const ownKeysNodes: Workload = {
   ...ownKeys,
   name: 'own-keys-nodes',
   title: `${ownKeys.title}, on five independent servers`,

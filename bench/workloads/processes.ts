@@ -7,31 +7,35 @@ import { DELAY_MS, startSlowLink } from '../lib/slow-link.ts';
 import { permits } from '../competitors/semaphores.ts';
 import { readers } from '../competitors/read-write.ts';
 import { usualColumns } from '../lib/table.ts';
+import type { Workload } from './index.ts';
 import { waiting } from './takes.ts';
 
 const count = 4;
 const usualCallers = 25;
 
-/**
- * @typedef {object} Report what a process sends back
- * @property {Float64Array} waits
- * @property {Float64Array} aloneWaits
- * @property {Float64Array} held
- * @property {Float64Array} waiting
- * @property {number} cpuMs
- * @property {number} failures
- */
+/** What a process sends back. */
+interface Report {
+  waits: Float64Array;
+  aloneWaits: Float64Array;
+  held: Float64Array;
+  waiting: Float64Array;
+  cpuMs: number;
+  failures: number;
+}
 
 /**
  * Processes whose callers want one key again and again.
  *
- * @param {Pick<import('./index.ts').Workload, 'name' | 'title' | 'takes' | 'columns' | 'retryMs'>} about
- * @param {number} [limit] how many permits the lock has
- * @param {(url: string) => Promise<string>} [reach] gives the URL under which the processes reach Redis
- * @param {number} [callersEach] how many callers each process has
- * @returns {import('./index.ts').Workload}
+ * @param limit how many permits the lock has
+ * @param reach gives the URL under which the processes reach Redis
+ * @param callersEach how many callers each process has
  */
-function contended(about, limit = 1, reach = async (url) => url, callersEach = usualCallers) {
+function contended(
+  about: Pick<Workload, 'name' | 'title' | 'takes' | 'columns' | 'retryMs'>,
+  limit = 1,
+  reach: (url: string) => Promise<string> = async (url) => url,
+  callersEach: number = usualCallers,
+): Workload {
   return {
     retryMs: 20,
     ...about,
@@ -43,13 +47,12 @@ function contended(about, limit = 1, reach = async (url) => url, callersEach = u
         workers.send('start');
         const warmUpMs = quick ? 300 : 700;
         await delay(warmUpMs);
-        /** @type {Report[]} */
-        let reports = [];
+        let reports: Report[] = [];
         const result = await measure(counters, async () => {
           workers.send('record');
           await workers.during(1_000 * seconds);
           workers.send('stop');
-          reports = /** @type {Report[]} */ (await workers.all('report'));
+          reports = (await workers.all('report')) as Report[];
           return {
             ops: reports.reduce((sum, { waits }) => sum + waits.length, 0),
             cpuMs: reports.reduce((sum, { cpuMs }) => sum + cpuMs, 0),

@@ -4,10 +4,10 @@ import { diskless } from '../../testkit/topologies/nodes.ts';
 import { until } from '../../testkit/until.ts';
 import { DELAY_MS, startSlowLink } from '../lib/slow-link.ts';
 import { behindProxy } from './distant.ts';
+import type { Workload } from './index.ts';
 import { columns } from './nodes.ts';
 
-/** @type {import('./index.ts').Workload} */
-export const replicated = {
+export const replicated: Workload = {
   name: 'replicated',
   title: `64 callers, a key each, on a master with a replica, ${DELAY_MS} ms added to each round trip`,
   takes: ({ name, group }) => name === 'nestjs-redis-lock' || group === 'replicated',

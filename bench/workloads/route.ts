@@ -1,7 +1,11 @@
 import { randomUUID } from 'node:crypto';
+import type { Dispatcher } from 'undici';
+import type { Competitor } from '../competitors/index.ts';
 import { importLibrary } from '../competitors/own.ts';
 import { ttlMs } from '../competitors/ttl.ts';
 import { measure } from '../lib/measure.ts';
+import type { WorkerSide } from '../lib/workers.ts';
+import type { RoundContext, Workload } from './index.ts';
 import { isOwn } from './takes.ts';
 
 const CONNECTIONS = 64;
@@ -20,13 +24,10 @@ const LINES = Array.from({ length: 60 }, (_, at) => ({
   note: null,
 }));
 
-/**
- * @typedef {'Express' | 'Fastify'} Platform
- * @typedef {keyof typeof KEYS} Guard
- */
+type Platform = 'Express' | 'Fastify';
+type Guard = keyof typeof KEYS;
 
-/** @type {import('./index.ts').Workload[]} */
-export const routeWorkloads = [
+export const routeWorkloads: Workload[] = [
   routeWork('route', 'Express', 'orders'),
   routeWork('route-fastify', 'Fastify', 'orders'),
   routeWork('plain-route', 'Express', 'views'),
@@ -40,14 +41,17 @@ export const routeWorkloads = [
 ];
 
 /**
- * @param {string} name
- * @param {Platform} platform
- * @param {'orders' | 'repeats' | 'views'} route a view takes no lock, and a repeat is an order that was sent before
- * @param {Guard} [guard] this library's decorator on an order
- * @param {object[]} [lines] what each request and each response also carry
- * @returns {import('./index.ts').Workload}
+ * @param route a view takes no lock, and a repeat is an order that was sent before
+ * @param guard this library's decorator on an order
+ * @param lines what each request and each response also carry
  */
-function routeWork(name, platform, route, guard = 'Locked', lines) {
+function routeWork(
+  name: string,
+  platform: Platform,
+  route: 'orders' | 'repeats' | 'views',
+  guard: Guard = 'Locked',
+  lines?: object[],
+): Workload {
   const isIdempotent = guard === 'IdempotentHandler';
   return {
     name,
@@ -66,7 +70,7 @@ function routeWork(name, platform, route, guard = 'Locked', lines) {
         const [url] = await Promise.all([serve(context, competitor, platform, guard, work), workers.all('ready')]);
         workers.send('start', url);
         await workers.all('idle');
-        const load = async (/** @type {string} */ path, /** @type {number} */ ms) => {
+        const load = async (path: string, ms: number) => {
           workers.send('load', { path, ms });
           const [ops] = await workers.all('idle');
           return { ops: Number(ops) };
@@ -80,25 +84,21 @@ function routeWork(name, platform, route, guard = 'Locked', lines) {
   };
 }
 
-/**
- * @param {import('../lib/workers.ts').WorkerSide} side
- * @param {boolean} isIdempotent
- * @param {string} json the body of an idempotent request
- */
-async function sendRequests({ send, told }, isIdempotent, json) {
+/** @param json the body of an idempotent request */
+async function sendRequests({ send, told }: WorkerSide, isIdempotent: boolean, json: string) {
   const { Pool } = await import('undici');
   send('ready');
   const pool = new Pool(String(await told('start')), { connections: CONNECTIONS });
   let id = 0;
   let answered = 0;
-  const post = async (/** @type {import('undici').Dispatcher.RequestOptions} */ request) => {
+  const post = async (request: Dispatcher.RequestOptions) => {
     const { statusCode, body } = await pool.request(request);
     const text = await body.text();
     answered++;
     if (statusCode !== 201) throw new Error(`The route responded with ${statusCode}: ${text}`);
     return text;
   };
-  const postUntil = async (/** @type {string} */ path, /** @type {number} */ until) => {
+  const postUntil = async (path: string, until: number) => {
     const next = () => ({
       method: 'POST',
       path: `/${path === 'views' ? path : 'orders'}/${++id}`,
@@ -112,27 +112,22 @@ async function sendRequests({ send, told }, isIdempotent, json) {
   for (;;) {
     send('idle', answered);
     answered = 0;
-    const { path, ms } = /** @type {{ path: string, ms: number }} */ (await told('load'));
+    const { path, ms } = (await told('load')) as { path: string; ms: number };
     const until = performance.now() + ms;
     const [last] = await Promise.all(Array.from({ length: CONNECTIONS }, () => postUntil(path, until)));
     // Each run of the handler returns another number.
-    if (isIdempotent && (await post(last.request)) !== last.text) throw new Error("The response wasn't replayed");
+    if (isIdempotent && last && (await post(last.request)) !== last.text)
+      throw new Error("The response wasn't replayed");
   }
 }
 
-/** The key is random, because both builds store their responses in the same Redis. @param {string} body */
-function newPayment(body) {
+/** The key is random, because both builds store their responses in the same Redis. */
+function newPayment(body: string) {
   return { headers: { 'content-type': 'application/json', 'idempotency-key': randomUUID() }, body };
 }
 
-/**
- * What a competitor adds to the app: a module and a decorator, or a client that the handler calls.
- *
- * @param {import('./index.ts').RoundContext} context
- * @param {import('./index.ts').Competitor} competitor
- * @param {Guard} guard
- */
-async function partsOf({ lib, url, open }, competitor, guard) {
+/** What a competitor adds to the app: a module and a decorator, or a client that the handler calls. */
+async function partsOf({ lib, url, open }: RoundContext, competitor: Competitor, guard: Guard) {
   if (competitor.group === 'peer') {
     const peer = await open();
     return guard === 'Locked'
@@ -148,12 +143,8 @@ async function partsOf({ lib, url, open }, competitor, guard) {
   return { imports: [RedisLockModule.forRoot({ connection: url, ttl: ttlMs })], guards: [decorator(KEYS[guard])] };
 }
 
-/**
- * Locks around the pipes and the handler, as `@LockedHandler` does.
- *
- * @param {Awaited<ReturnType<import('./index.ts').RoundContext['open']>>} peer
- */
-async function interceptorOf(peer) {
+/** Locks around the pipes and the handler, as `@LockedHandler` does. */
+async function interceptorOf(peer: Awaited<ReturnType<RoundContext['open']>>) {
   const { UseInterceptors } = await import('@nestjs/common');
   const { defer, lastValueFrom } = await import('rxjs');
   return UseInterceptors({
@@ -169,24 +160,20 @@ async function interceptorOf(peer) {
   });
 }
 
-/**
- * Starts an app with one route that works under a lock and one that doesn't, and returns its URL.
- *
- * @param {import('./index.ts').RoundContext} context
- * @param {import('./index.ts').Competitor} competitor
- * @param {Platform} platform
- * @param {Guard} guard
- * @param {() => object} work
- * @returns {Promise<string>}
- */
-async function serve(context, competitor, platform, guard, work) {
+/** Starts an app with one route that works under a lock and one that doesn't, and returns its URL. */
+async function serve(
+  context: RoundContext,
+  competitor: Competitor,
+  platform: Platform,
+  guard: Guard,
+  work: () => object,
+): Promise<string> {
   const { Controller, Module, Param, Post } = await import('@nestjs/common');
   const { NestFactory } = await import('@nestjs/core');
   const { imports, guards, peer } = await partsOf(context, competitor, guard);
 
   class Shop {
-    /** @param {string} id */
-    async order(id) {
+    async order(id: string) {
       if (!peer) return work();
       const release = await peer.acquire(`order:${id}`);
       try {
@@ -201,7 +188,7 @@ async function serve(context, competitor, platform, guard, work) {
     }
   }
   const { prototype } = Shop;
-  const decorate = (/** @type {string} */ name, /** @type {MethodDecorator[]} */ decorators) => {
+  const decorate = (name: string, decorators: MethodDecorator[]) => {
     const method = Object.getOwnPropertyDescriptor(prototype, name);
     Object.defineProperty(prototype, name, Reflect.decorate(decorators, prototype, name, method));
   };

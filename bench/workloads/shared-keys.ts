@@ -1,18 +1,17 @@
 // Callers of one process that share their keys, and all fit in.
 import { readers } from '../competitors/read-write.ts';
 import { permits } from '../competitors/semaphores.ts';
+import type { Workload } from './index.ts';
 import { onFreeKeys } from './own-keys.ts';
 
-/** @type {[name: string, title: string, group: string, keys: number, callers: number, limit: number][]} */
-const SHARED_KEYS = [
+const SHARED_KEYS: [name: string, title: string, group: string, keys: number, callers: number, limit: number][] = [
   ['semaphores-in-use', `16 semaphores of ${permits} permits, with 4 callers each`, 'semaphore', 16, 64, permits],
   ['semaphore-in-use', `One semaphore of ${permits} permits, with 4 callers`, 'semaphore', 1, 4, permits],
   ['readers', '16 read locks, with 4 callers each', 'readers', 16, 64, readers],
   ['coalesce', '64 callers share the runs of one key', 'coalesce', 1, 64, Infinity],
 ];
 
-/** @type {import('./index.ts').Workload[]} */
-export const sharedKeysWorkloads = SHARED_KEYS.map(([name, title, group, keys, callers, limit]) => ({
+export const sharedKeysWorkloads: Workload[] = SHARED_KEYS.map(([name, title, group, keys, callers, limit]) => ({
   name,
   title,
   takes: (competitor) => competitor.group === group,

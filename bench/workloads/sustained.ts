@@ -1,16 +1,15 @@
 import { Callers } from '../lib/callers.ts';
 import { measure } from '../lib/measure.ts';
 import { waitsOf } from '../lib/numbers.ts';
+import type { RoundContext, Workload } from './index.ts';
 import { waiting } from './takes.ts';
 
-/**
- * Callers who acquire and release again and again, in one process.
- *
- * @param {import('./index.ts').RoundContext} context
- * @param {number} count
- * @param {(caller: number, turn: number) => string} keyOf
- */
-export async function sustain({ open, counters, seconds, quick }, count, keyOf) {
+/** Callers who acquire and release again and again, in one process. */
+export async function sustain(
+  { open, counters, seconds, quick }: RoundContext,
+  count: number,
+  keyOf: (caller: number, turn: number) => string,
+) {
   const callers = new Callers(await open());
   callers.start(count, keyOf);
   await callers.during(quick ? 200 : 1_000); // the compiler of the engine has to see the code first
@@ -21,12 +20,8 @@ export async function sustain({ open, counters, seconds, quick }, count, keyOf) 
   return { ...result, ...waitsOf(callers.waits.concat(callers.waiting)), failures: callers.failures };
 }
 
-/**
- * @param {number} count
- * @param {number} retryMs longer is better here: who has just released takes the lock again, and the others disturb
- * @returns {import('./index.ts').Workload}
- */
-function onOneKey(count, retryMs) {
+/** @param retryMs longer is better here: who has just released takes the lock again, and the others disturb */
+function onOneKey(count: number, retryMs: number): Workload {
   return {
     name: `sustained-${count}`,
     title: `${count.toLocaleString('en')} callers of one process on one key, again and again`,

@@ -1,10 +1,8 @@
-/** @typedef {import('../competitors/index.ts').Competitor} Competitor */
+import type { Competitor } from '../competitors/index.ts';
 
-/** @param {Competitor} competitor */
-export const locks = ({ group }) => group === 'own' || group === 'floor' || group === 'peer';
+export const locks = ({ group }: Competitor) => group === 'own' || group === 'floor' || group === 'peer';
 
-/** @param {Competitor} competitor */
-export const waiting = (competitor) => locks(competitor) && competitor.waits !== false;
+export const waiting = (competitor: Competitor) => locks(competitor) && competitor.waits !== false;
 
-/** This library with its defaults, in either build. @param {Competitor} competitor */
-export const isOwn = ({ name }) => name === 'nestjs-redis-lock' || name === 'baseline';
+/** This library with its defaults, in either build. */
+export const isOwn = ({ name }: Competitor) => name === 'nestjs-redis-lock' || name === 'baseline';

@@ -2,10 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { measure } from '../lib/measure.ts';
 import { waitsOf } from '../lib/numbers.ts';
 import { usualColumns } from '../lib/table.ts';
+import type { Workload } from './index.ts';
 import { waiting } from './takes.ts';
 
-/** @type {import('./index.ts').Workload} */
-export const wake = {
+export const wake: Workload = {
   name: 'wake',
   title: 'Release until the waiter in another client runs',
   takes: waiting,
@@ -14,9 +14,8 @@ export const wake = {
   async run({ open, counters, seconds, quick }) {
     const holder = await open();
     const waiter = await open();
-    /** @type {number[]} */
-    const waits = [];
-    const until = async (/** @type {number} */ end, /** @type {string} */ name) => {
+    const waits: number[] = [];
+    const until = async (end: number, name: string) => {
       for (let turn = 0; performance.now() < end; turn++) {
         const key = `${name}:${turn}`;
         const release = await holder.acquire(key);

@@ -2,12 +2,11 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Cleanup } from '../../testkit/cleanup.ts';
 import { Network } from '../../testkit/network/network.ts';
+import type { RedisServer } from '../../testkit/servers/redis-server.ts';
 import { ask } from '../../testkit/topologies/ask.ts';
 import { until } from '../../testkit/until.ts';
-
-/** @typedef {import('../../testkit/servers/redis-server.ts').RedisServer} RedisServer */
-/** @typedef {import('../../testkit/cleanup.ts').Cleanup} Cleanup */
 
 const USER = 'locks';
 
@@ -17,10 +16,8 @@ const NOTICED_AFTER_MS = 2_200;
 /**
  * Creates an ACL user whose password rotates. Servers read the password from a file at startup, and workers whenever
  * the library asks for credentials.
- *
- * @param {Cleanup} cleanup
  */
-export function rotatingUser(cleanup) {
+export function rotatingUser(cleanup: Cleanup) {
   const folder = mkdtempSync(join(tmpdir(), 'chaos-'));
   cleanup.add(() => rmSync(folder, { recursive: true, force: true }));
   const aclFile = join(folder, 'users.acl');
@@ -37,8 +34,7 @@ export function rotatingUser(cleanup) {
   return {
     serverArgs: ['--aclfile', aclFile],
     credentialsFile,
-    /** @param {readonly RedisServer[]} nodes @param {boolean} endsConnections */
-    rotate: async (nodes, endsConnections) => {
+    rotate: async (nodes: readonly RedisServer[], endsConnections: boolean) => {
       const password = nextPassword();
       for (const node of nodes) {
         await until('a server has the new password', async () => {
@@ -51,17 +47,10 @@ export function rotatingUser(cleanup) {
   };
 }
 
-/**
- * Puts a NAT in front of the servers. It can drop its connections without notifying either end.
- *
- * @param {readonly RedisServer[]} nodes
- * @param {Cleanup} cleanup
- */
-export async function natBefore(nodes, cleanup) {
-  /** @type {Network[]} */
-  const networks = [];
-  /** @type {Record<string, { host: string, port: number }>} */
-  const natMap = {};
+/** Puts a NAT in front of the servers. It can drop its connections without notifying either end. */
+export async function natBefore(nodes: readonly RedisServer[], cleanup: Cleanup) {
+  const networks: Network[] = [];
+  const natMap: Record<string, { host: string; port: number }> = {};
   for (const { port } of nodes) {
     const network = await Network.to(port);
     cleanup.add(() => network.close());

@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { Redis } from 'ioredis';
-import { refuseWrites } from '../../testkit/campaign/refusals.ts';
+import { refuseWrites, type Refusal } from '../../testkit/campaign/refusals.ts';
 import { until } from '../../testkit/until.ts';
+import type { Servers } from './topologies.ts';
 
 /** How long to wait for an expected event on a busy machine, in ms. */
 const PATIENCE_MS = 15_000;
@@ -14,21 +15,21 @@ const ttl = 8 * PATIENCE_MS;
  * Makes all servers refuse writes from just before a payment and a task run finish until the library logs the refusal.
  * The payment and the task use a separate client, because the workers' leases are too short to outlast the refusal.
  *
- * @param {Pick<import('./topologies.ts').Servers, 'options' | 'nodes'>} servers
- * @param {import('../../testkit/campaign/refusals.ts').Refusal} refusal
- * @param {string} [library] the path of another copy of the library
- * @returns {Promise<string[]>} the broken rules
+ * @param library the path of another copy of the library
+ * @returns the broken rules
  */
-export async function refuseDuringWork({ options, nodes }, refusal, library = 'nestjs-redis-lock') {
-  /** @type {typeof import('nestjs-redis-lock')} */
-  const { createLockClient } = await import(library);
+export async function refuseDuringWork(
+  { options, nodes }: Pick<Servers, 'options' | 'nodes'>,
+  refusal: Refusal,
+  library = 'nestjs-redis-lock',
+): Promise<string[]> {
+  const { createLockClient }: typeof import('nestjs-redis-lock') = await import(library);
   let log = '';
-  const logger = { warn: (/** @type {string} */ line) => void (log += `${line}\n`) };
+  const logger = { warn: (line: string) => void (log += `${line}\n`) };
   const locks = createLockClient({ ...options, prefix: randomUUID(), commandTimeout: PATIENCE_MS / 3, logger });
   const admins = nodes.map(({ url }) => new Redis(url));
-  /** @type {string[]} */
-  const broken = [];
-  const expectSoon = async (/** @type {() => boolean} */ holds, /** @type {string} */ otherwise) =>
+  const broken: string[] = [];
+  const expectSoon = async (holds: () => boolean, otherwise: string) =>
     until(otherwise, async () => holds(), PATIENCE_MS).catch(() => broken.push(otherwise));
   const gate = new EventEmitter();
   const work = async () => void (await once(gate, 'end'));

@@ -1,45 +1,57 @@
-import { faultsInjected, zero } from '../../testkit/campaign/figures.ts';
+import { faultsInjected, zero, type Figure } from '../../testkit/campaign/figures.ts';
+import type { HoldRecord } from '../../testkit/history/critical-section.ts';
 import { checkHistory } from '../../testkit/history/history.ts';
-import { checkPayments } from '../../testkit/history/payments.ts';
+import { checkPayments, type Paid, type Span } from '../../testkit/history/payments.ts';
 
-/** @typedef {import('../../testkit/history/critical-section.ts').HoldRecord} HoldRecord */
-
-/**
- * The results of a run.
- *
- * @typedef {object} Run
- * @property {readonly HoldRecord[]} holds
- * @property {readonly import('../../testkit/history/payments.ts').Paid[] | undefined} paid undefined if the store keeps no results
- * @property {readonly import('../../testkit/history/payments.ts').Span[]} losses the faults that may have lost results
- * @property {Record<string, number>} counters the final value of each key's counter
- * @property {Record<string, number>} faults the number injected of each kind
- * @property {number} ms how long faults were injected, excluding refusals, whose duration depends on the library
- * @property {readonly string[]} mishandled the rules that were broken when Redis refused writes
- * @property {number} asked the requested duration, in ms
- * @property {readonly string[]} leftovers keys that remain after the run
- * @property {readonly string[]} crashes why processes crashed or got stuck
- */
+/** The results of a run. */
+export interface Run {
+  holds: readonly HoldRecord[];
+  /** Undefined if the store keeps no results. */
+  paid: readonly Paid[] | undefined;
+  /** The faults that may have lost results. */
+  losses: readonly Span[];
+  /** The final value of each key's counter. */
+  counters: Record<string, number>;
+  /** The number injected of each kind. */
+  faults: Record<string, number>;
+  /** How long faults were injected, excluding refusals, whose duration depends on the library. */
+  ms: number;
+  /** The rules that were broken when Redis refused writes. */
+  mishandled: readonly string[];
+  /** The requested duration, in ms. */
+  asked: number;
+  /** Keys that remain after the run. */
+  leftovers: readonly string[];
+  /** Why processes crashed or got stuck. */
+  crashes: readonly string[];
+}
 
 /**
  * The minimum number of contended acquisitions for a meaningful run: 2,000 a minute, capped at 1,000.
  *
- * @param {number} ms the requested duration
+ * @param ms the requested duration
  */
-export function leastContended(ms) {
+export function leastContended(ms: number) {
   return Math.min(1_000, Math.floor(ms / 30));
 }
 
 const LONGEST_BETWEEN_FAULTS_MS = 5_000;
 
-/**
- * The figures of a run.
- *
- * @param {Run} run
- * @returns {import('../../testkit/campaign/figures.ts').Figure[]}
- */
-export function figuresOf({ holds, paid, losses, counters, faults, ms, asked, mishandled, leftovers, crashes }) {
+/** The figures of a run. */
+export function figuresOf({
+  holds,
+  paid,
+  losses,
+  counters,
+  faults,
+  ms,
+  asked,
+  mishandled,
+  leftovers,
+  crashes,
+}: Run): Figure[] {
   const violations = checkHistory(holds, counters);
-  const of = (/** @type {string} */ kind) => violations.flatMap((one) => (one.kind === kind ? [one.what] : []));
+  const of = (kind: string) => violations.flatMap((one) => (one.kind === kind ? [one.what] : []));
   const contended = contendedOf(holds);
   return [
     { name: 'contended acquisitions', value: contended, good: contended >= leastContended(asked), details: [] },
@@ -56,14 +68,10 @@ export function figuresOf({ holds, paid, losses, counters, faults, ms, asked, mi
   ];
 }
 
-/**
- * Counts the acquisitions whose key had a conflicting holder at some point between the call and the acquisition.
- *
- * @param {readonly HoldRecord[]} holds
- */
-export function contendedOf(holds) {
-  /** The latest end of a hold so far, by key and number of permits. @type {Map<string, Map<number, number>>} */
-  const heldUntil = new Map();
+/** Counts the acquisitions whose key had a conflicting holder at some point between the call and the acquisition. */
+export function contendedOf(holds: readonly HoldRecord[]) {
+  /** The latest end of a hold so far, by key and number of permits. */
+  const heldUntil = new Map<string, Map<number, number>>();
   let contended = 0;
   for (const { key, from, until, asked = from, permits = 1, limit = 1 } of byBeginning(holds)) {
     const before = heldUntil.get(key) ?? new Map();
@@ -74,13 +82,11 @@ export function contendedOf(holds) {
   return contended;
 }
 
-/** @param {readonly HoldRecord[]} holds */
-function longestGap(holds) {
+function longestGap(holds: readonly HoldRecord[]) {
   const sorted = byBeginning(holds);
   return sorted.reduce((longest, { from }, index) => Math.max(longest, from - (sorted[index - 1]?.from ?? from)), 0);
 }
 
-/** @param {readonly HoldRecord[]} holds */
-function byBeginning(holds) {
+function byBeginning(holds: readonly HoldRecord[]) {
   return [...holds].sort((one, other) => one.from - other.from);
 }

@@ -1,18 +1,19 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inject } from '../../testkit/campaign/inject.ts';
+import { inject, type Fault } from '../../testkit/campaign/inject.ts';
+import type { Cleanup } from '../../testkit/cleanup.ts';
 import { clock } from '../../testkit/history/critical-section.ts';
 import { FencedCounter } from '../../testkit/history/fenced-counter.ts';
+import type { Span } from '../../testkit/history/payments.ts';
 import { startRedis } from '../../testkit/servers/index.ts';
 import { ask } from '../../testkit/topologies/ask.ts';
 import { natBefore, rotatingUser } from './access.ts';
 import { LEASES_MS, LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.ts';
+import type { readOptions } from './options.ts';
 import { refuseDuringWork } from './refusal.ts';
-import { contendedOf, leastContended } from './report.ts';
-import { at, start } from './topologies.ts';
+import { contendedOf, leastContended, type Run } from './report.ts';
+import { at, start, type Servers } from './topologies.ts';
 import { Workers } from './workers.ts';
-
-/** @typedef {import('./topologies.ts').Servers} Servers */
 
 const PROCESSES = 4;
 const CALLERS = 5;
@@ -20,8 +21,8 @@ const CALLERS = 5;
 /** The longest pause of a process, in ms. It outlasts both a lease and an unconfirmed grant. */
 const STOPPED_MS = 3_500;
 
-/** The time limit for a run that a slow machine extends to reach enough acquisitions. @param {number} ms */
-const longest = (ms) => Math.max(4 * ms, 90_000);
+/** The time limit for a run that a slow machine extends to reach enough acquisitions. */
+const longest = (ms: number) => Math.max(4 * ms, 90_000);
 
 /** The faults after which a stored result may be gone. */
 const LOSES_DATA = new Set(['server restarted empty', 'master killed']);
@@ -32,13 +33,13 @@ const ENDS_BY_ITSELF_MS = 20_000;
 /**
  * Lets processes contend for locks while faults are injected, one after another.
  *
- * @param {Pick<ReturnType<typeof import('./options.ts').readOptions>, 'ms' | 'topology' | 'seed'>} options
- * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
- * @param {{ library?: string, said?: (line: string) => void }} [more] `library` is the path of another copy of the
- *   library
- * @returns {Promise<import('./report.ts').Run>}
+ * @param more `library` is the path of another copy of the library
  */
-export async function run({ ms, topology, seed }, cleanup, { library, said = () => undefined } = {}) {
+export async function run(
+  { ms, topology, seed }: Pick<ReturnType<typeof readOptions>, 'ms' | 'topology' | 'seed'>,
+  cleanup: Cleanup,
+  { library, said = () => undefined }: { library?: string; said?: (line: string) => void } = {},
+): Promise<Run> {
   const user = rotatingUser(cleanup);
   const servers = await start[topology](user.serverArgs);
   cleanup.add(servers.stop);
@@ -67,11 +68,9 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
   cleanup.add(() => workers.kill());
   await workers.untilAllWork();
 
-  /** @type {string[]} */
-  const mishandled = [];
+  const mishandled: string[] = [];
   let refusedMs = 0;
-  /** @type {Record<string, import('../../testkit/campaign/inject.ts').Fault>} */
-  const faults = {
+  const faults: Record<string, Fault> = {
     ...servers.faults,
     'connections forgotten': nat.forget,
     'password rotated': async (pick) => user.rotate(servers.nodes, pick < 0.7),
@@ -84,8 +83,7 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
       refusedMs += clock() - began;
     },
   };
-  /** @type {import('../../testkit/history/payments.ts').Span[]} */
-  const losses = [];
+  const losses: Span[] = [];
   for (const [name, fault] of Object.entries(faults)) {
     if (!LOSES_DATA.has(name)) continue;
     faults[name] = async (pick, share) => {
@@ -95,7 +93,7 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
     };
   }
   said(`   0.0 s  (${clock().toFixed(0)} ms on the clock of the holds)`);
-  const isOver = (/** @type {number} */ elapsed) =>
+  const isOver = (elapsed: number) =>
     elapsed >= ms && (elapsed >= longest(ms) || contendedOf(workers.holds) >= leastContended(ms));
   const injected = await inject(faults, { seed, isOver, said });
   await workers.untilAllRecover();
@@ -114,28 +112,19 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
   };
 }
 
-/**
- * @param {string} url
- * @param {readonly string[]} keys
- */
-async function valuesOf(url, keys) {
+async function valuesOf(url: string, keys: readonly string[]) {
   const counter = new FencedCounter(url);
-  const values = await Promise.all(keys.map(async (key) => /** @type {const} */ ([key, await counter.value(key)])));
+  const values = await Promise.all(keys.map(async (key) => [key, await counter.value(key)] as const));
   counter.close();
   return Object.fromEntries(values);
 }
 
-/**
- * Waits for leftover keys to expire, then lists those that remain, except the fencing counters.
- *
- * @param {Servers} servers
- * @param {string} prefix
- */
-async function leftoversOf({ nodes }, prefix) {
+/** Waits for leftover keys to expire, then lists those that remain, except the fencing counters. */
+async function leftoversOf({ nodes }: Servers, prefix: string) {
   const deadline = performance.now() + ENDS_BY_ITSELF_MS;
   for (;;) {
     const names = await Promise.all(nodes.map(async (node) => ask(node, 'KEYS', `${prefix}:*`)));
-    const left = /** @type {string[]} */ (names.flat()).filter((name) => !name.startsWith(`${prefix}:fence`));
+    const left = (names.flat() as string[]).filter((name) => !name.startsWith(`${prefix}:fence`));
     if (left.length === 0 || performance.now() > deadline) return [...new Set(left)];
     await sleep(200);
   }

@@ -1,27 +1,31 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { REFUSALS } from '../../testkit/campaign/refusals.ts';
+import type { LockClientOptions } from 'nestjs-redis-lock';
+import type { Fault } from '../../testkit/campaign/inject.ts';
+import { REFUSALS, type Refusal } from '../../testkit/campaign/refusals.ts';
 import { findFaketime, startRedis } from '../../testkit/servers/index.ts';
+import type { RedisServer } from '../../testkit/servers/redis-server.ts';
 import { ask, isInSync } from '../../testkit/topologies/ask.ts';
 import { startCluster, startSentinelGroup } from '../../testkit/topologies/index.ts';
 import { stopAll, together } from '../../testkit/topologies/nodes.ts';
 import { until } from '../../testkit/until.ts';
 import { LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.ts';
+import type { Topology } from './options.ts';
 
-/** @typedef {import('../../testkit/servers/redis-server.ts').RedisServer} RedisServer */
-
-/** @typedef {import('../../testkit/campaign/inject.ts').Fault} Fault its promise settles when the fault is over */
-
-/**
- * @typedef {object} Servers
- * @property {import('nestjs-redis-lock').LockClientOptions} options the client options that connect to these servers
- * @property {(natMap: Record<string, { host: string, port: number }>) => Servers['options']} behind the same options,
- *   through a NAT
- * @property {readonly RedisServer[]} nodes all servers that may store locks
- * @property {Record<string, Fault>} faults
- * @property {readonly import('../../testkit/campaign/refusals.ts').Refusal[]} refusals the refusals that cause no failover
- * @property {boolean} shares whether the topology supports semaphores, read/write locks and idempotent calls
- * @property {() => Promise<void>} stop
- */
+export interface Servers {
+  /** The client options that connect to these servers. */
+  options: LockClientOptions;
+  /** The same options, through a NAT. */
+  behind: (natMap: Record<string, { host: string; port: number }>) => Servers['options'];
+  /** All servers that may store locks. */
+  nodes: readonly RedisServer[];
+  /** A fault's promise settles when the fault is over. */
+  faults: Record<string, Fault>;
+  /** The refusals that cause no failover. */
+  refusals: readonly Refusal[];
+  /** Whether the topology supports semaphores, read/write locks and idempotent calls. */
+  shares: boolean;
+  stop: () => Promise<void>;
+}
 
 /**
  * After this time, no client still relies on a lock that the server has lost. An unconfirmed grant lasts three seconds.
@@ -46,25 +50,15 @@ const LISTENING_AFTER_MS = 2_000;
 /** Short enough that the library checks idle connections between two faults, in ms. */
 const keepAlive = 1_000;
 
-/** @type {Record<import('./options.ts').Topology, (args: string[]) => Promise<Servers>>} */
-export const start = { single, sentinel, cluster, redlock };
+export const start: Record<Topology, (args: string[]) => Promise<Servers>> = { single, sentinel, cluster, redlock };
 
-/**
- * @template T
- * @param {readonly T[]} items
- * @param {number} pick from 0 to 1
- */
-export function at(items, pick) {
-  return /** @type {T} */ (items[Math.floor(pick * items.length)]);
+/** @param pick from 0 to 1 */
+export function at<T>(items: readonly T[], pick: number) {
+  return items[Math.floor(pick * items.length)] as T;
 }
 
-/**
- * The faults that apply to every topology.
- *
- * @param {readonly RedisServer[]} nodes
- * @returns {Record<string, Fault>}
- */
-function common(nodes) {
+/** The faults that apply to every topology. */
+function common(nodes: readonly RedisServer[]): Record<string, Fault> {
   return {
     'connections broken': async (pick) => {
       const type = pick < 0.5 ? 'normal' : 'pubsub';
@@ -74,38 +68,25 @@ function common(nodes) {
   };
 }
 
-/**
- * Sends a command to all servers and ignores failures.
- *
- * @param {readonly RedisServer[]} nodes
- * @param {...string} command
- */
-async function toAll(nodes, ...command) {
+/** Sends a command to all servers and ignores failures. */
+async function toAll(nodes: readonly RedisServer[], ...command: string[]) {
   await Promise.allSettled(nodes.map(async (node) => ask(node, ...command)));
 }
 
-/**
- * @param {RedisServer} server
- * @param {number} ms
- */
-async function hang(server, ms) {
+async function hang(server: RedisServer, ms: number) {
   server.pause();
   await sleep(ms);
   server.resume();
 }
 
-/**
- * @param {readonly RedisServer[]} servers
- * @param {number} ms
- */
-async function forget(servers, ms) {
+async function forget(servers: readonly RedisServer[], ms: number) {
   await Promise.all(servers.map(async (server) => server.kill()));
   await sleep(ms);
   await Promise.all(servers.map(async (server) => server.start()));
 }
 
-/** @param {string[]} args for each server @returns {Promise<Servers>} */
-async function single(args) {
+/** @param args for each server */
+async function single(args: string[]): Promise<Servers> {
   const server = await startRedis({ args });
   return {
     options: { connection: server.url },
@@ -122,8 +103,8 @@ async function single(args) {
   };
 }
 
-/** @param {string[]} args for each server @returns {Promise<Servers>} */
-async function sentinel(args) {
+/** @param args for each server */
+async function sentinel(args: string[]): Promise<Servers> {
   const group = await startSentinelGroup({ downAfterMs: DOWN_AFTER_MS, args });
   const { nodes, connection } = group;
   /** Whether the group has a master and at least one replica in sync. */
@@ -133,10 +114,10 @@ async function sentinel(args) {
     const synced = await Promise.allSettled(others.map(isInSync));
     return synced.some((one) => one.status === 'fulfilled' && one.value);
   };
-  const untilReplaced = async (/** @type {RedisServer} */ master) =>
+  const untilReplaced = async (master: RedisServer) =>
     until('all Sentinels name another master', async () => !(await group.namedMasters()).has(master.port));
   /** The Sentinels take long to demote an old master, and until then locks wait for no replica. */
-  const mayDemote = async (/** @type {RedisServer} */ master, /** @type {number} */ pick) => {
+  const mayDemote = async (master: RedisServer, pick: number) => {
     if (pick < 0.75) await toAll([master], 'REPLICAOF', '127.0.0.1', String((await group.currentMaster()).port));
   };
   return {
@@ -179,14 +160,13 @@ async function sentinel(args) {
   };
 }
 
-/** @param {string[]} args for each server @returns {Promise<Servers>} */
-async function cluster(args) {
+/** @param args for each server */
+async function cluster(args: string[]): Promise<Servers> {
   const made = await startCluster({ args });
   const { nodes, seeds } = made;
   const slotCount = 16_384;
-  const masterAt = (/** @type {number} */ pick) => made.masterOf(Math.floor(pick * slotCount));
-  const slotOf = async (/** @type {string} */ key) =>
-    Number(await ask(/** @type {RedisServer} */ (nodes[0]), 'CLUSTER', 'KEYSLOT', key));
+  const masterAt = (pick: number) => made.masterOf(Math.floor(pick * slotCount));
+  const slotOf = async (key: string) => Number(await ask(nodes[0] as RedisServer, 'CLUSTER', 'KEYSLOT', key));
   const isWhole = async () => {
     const infos = await Promise.all(nodes.map(async (node) => String(await ask(node, 'CLUSTER', 'INFO'))));
     const masters = await Promise.all([0, 0.5, 0.99].map(masterAt));
@@ -229,8 +209,8 @@ async function cluster(args) {
   };
 }
 
-/** @param {string[]} args for each server @returns {Promise<Servers>} */
-async function redlock(args) {
+/** @param args for each server */
+async function redlock(args: string[]): Promise<Servers> {
   // If faketime is available, skew one server's clock.
   const off = findFaketime() ? ['+30s'] : [];
   const clocks = [...off, ...Array.from({ length: 5 - off.length }, () => undefined)];
@@ -248,7 +228,7 @@ async function redlock(args) {
       'two nodes restarted empty': async (pick) => {
         const first = Math.floor(pick * nodes.length);
         const two = [nodes[first], nodes[(first + 1) % nodes.length]];
-        await forget(/** @type {RedisServer[]} */ (two), REDLOCK_FORGOTTEN_AFTER_MS);
+        await forget(two as RedisServer[], REDLOCK_FORGOTTEN_AFTER_MS);
       },
     },
     stop: () => stopAll(nodes),

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { clock } from '../../testkit/history/critical-section.ts';
 import { holdsOf } from '../../testkit/history/history.ts';
+import type { Paid } from '../../testkit/history/payments.ts';
 import { Janitor } from '../../testkit/janitor.ts';
 
 const SCRIPT = fileURLToPath(new URL('../../testkit/history/worker.ts', import.meta.url));
@@ -17,14 +18,14 @@ const ANSWERS_WITHIN_MS = 2_000;
 
 /** A process that acquires locks in a loop. */
 class Worker {
-  /** @type {{ readonly event: string }[]} */
-  #said = [];
+  child;
+  ended;
+  #said: { readonly event: string }[] = [];
   #errors = '';
-  /** @type {number | undefined} */
-  #killedAt;
+  #killedAt: number | undefined;
 
-  /** @param {object} config see worker.mjs */
-  constructor(config) {
+  /** @param config see testkit/history/worker.ts */
+  constructor(config: object) {
     this.child = spawn(process.execPath, [SCRIPT, JSON.stringify(config)], { stdio: ['pipe', 'pipe', 'pipe'] });
     // The child exits by itself when this process dies, unless the child is paused at that moment.
     const janitor = new Janitor();
@@ -53,8 +54,8 @@ class Worker {
   }
 
   get paid() {
-    const said = /** @type {unknown[]} */ (this.#said.filter(({ event }) => event === 'paid'));
-    return /** @type {import('../../testkit/history/payments.ts').Paid[]} */ (said);
+    const said = this.#said.filter(({ event }) => event === 'paid') as unknown[];
+    return said as Paid[];
   }
 
   /** Asks the process what it is waiting for. */
@@ -68,20 +69,15 @@ class Worker {
 /** The processes of a run. */
 export class Workers {
   #number = 0;
-  /** The running workers. @type {Worker[]} */
-  #running;
-  /** All workers, past and present. @type {Worker[]} */
-  #all = [];
+  /** The running workers. */
+  #running: Worker[];
+  /** All workers, past and present. */
+  #all: Worker[] = [];
   #config;
-  /** @type {string[]} */
-  #stuck = [];
+  #stuck: string[] = [];
 
-  /**
-   * @param {number} count
-   * @param {{ seed: number, routes: object[] } & Record<string, unknown>} config each worker's config, except its name;
-   *   `routes` lists the ways to connect to the servers
-   */
-  constructor(count, config) {
+  /** @param config each worker's config, except its name; `routes` lists the ways to connect to the servers */
+  constructor(count: number, config: { seed: number; routes: object[] } & Record<string, unknown>) {
     this.#config = config;
     this.#running = Array.from({ length: count }, () => this.#start());
   }
@@ -105,9 +101,9 @@ export class Workers {
   /**
    * Kills a process, and starts another one in its place.
    *
-   * @param {number} pick from 0 to 1
+   * @param pick from 0 to 1
    */
-  replace(pick) {
+  replace(pick: number) {
     const index = Math.floor(pick * this.#running.length);
     this.#running[index]?.kill();
     this.#running[index] = this.#start();
@@ -116,10 +112,9 @@ export class Workers {
   /**
    * Pauses a process with SIGSTOP, then resumes it.
    *
-   * @param {number} pick from 0 to 1
-   * @param {number} ms
+   * @param pick from 0 to 1
    */
-  async stop(pick, ms) {
+  async stop(pick: number, ms: number) {
     const { child } = this.#running[Math.floor(pick * this.#running.length)] ?? {};
     child?.kill('SIGSTOP');
     await sleep(ms);
@@ -129,10 +124,9 @@ export class Workers {
   /**
    * Keeps the event loop of a process busy for a while.
    *
-   * @param {number} pick from 0 to 1
-   * @param {number} ms
+   * @param pick from 0 to 1
    */
-  async block(pick, ms) {
+  async block(pick: number, ms: number) {
     this.#running[Math.floor(pick * this.#running.length)]?.child.stdin.write(`block ${Math.round(ms)}\n`);
     await sleep(ms);
   }
@@ -152,8 +146,7 @@ export class Workers {
   /** Waits until every worker has acquired another lock. No other figure would reveal one that stays locked out. */
   async untilAllRecover() {
     const since = clock();
-    const isOut = (/** @type {Worker} */ { child, holds }) =>
-      child.exitCode === null && !holds.some(({ from }) => from > since);
+    const isOut = ({ child, holds }: Worker) => child.exitCode === null && !holds.some(({ from }) => from > since);
     while (this.#running.some(isOut) && clock() - since < WORKS_WITHIN_MS) await sleep(200);
     if (this.#running.some(isOut))
       this.#stuck.push(`a process got no lock within ${WORKS_WITHIN_MS} ms of the last fault`);

@@ -1,5 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Cleanup } from '../../testkit/cleanup.ts';
 import { burst } from './burst.ts';
+import type { Action, Control } from './control.ts';
+import type { Where } from './sale.ts';
+import type { Server } from './servers.ts';
 
 /** Actions wait this long, so that the node that forwarded one gets its response before it may be killed. */
 const answerMs = 200;
@@ -7,29 +11,33 @@ const answerMs = 200;
 /**
  * The actions behind the buttons on the sale's page. Each tells all viewers when it begins, and how it ends.
  *
- * @param {import('./control.ts').Control} control
- * @param {import('./sale.ts').Where} where
- * @param {import('./servers.ts').Server} redis
- * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
- * @param {number} [awayMs] how long a killed node stays down
- * @returns {Record<string, import('./control.ts').Action>}
+ * @param awayMs how long a killed node stays down
  */
-export function actions(control, where, redis, cleanup, awayMs = 5_000) {
-  /** The names of what an action is working on: the burst, Redis or a node. @type {Set<string>} */
-  const busy = new Set();
+export function actions(
+  control: Control,
+  where: Where,
+  redis: Server,
+  cleanup: Cleanup,
+  awayMs = 5_000,
+): Record<string, Action> {
+  /** The names of what an action is working on: the burst, Redis or a node. */
+  const busy = new Set<string>();
 
   /**
-   * @param {string} subject
-   * @param {{ began: string, failed: string, refused: string }} messages `refused` is for a subject that is busy
-   * @param {() => Promise<string>} work returns how it has ended
-   * @returns {string} the reply to the click
+   * @param messages `refused` is for a subject that is busy
+   * @param work returns how it has ended
+   * @returns the reply to the click
    */
-  function begin(subject, { began, failed, refused }, work) {
+  function begin(
+    subject: string,
+    { began, failed, refused }: { began: string; failed: string; refused: string },
+    work: () => Promise<string>,
+  ): string {
     if (busy.has(subject)) return refused;
     busy.add(subject);
     void sleep(answerMs)
       .then(work)
-      .catch((/** @type {Error} */ error) => {
+      .catch((error: Error) => {
         if (!cleanup.started) console.error(`${failed}: ${error.message}`);
         return `${failed}: the demo’s terminal says why`;
       })

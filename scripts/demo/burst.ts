@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Clicks, pathOf } from '../../testkit/sale/clicks.ts';
-import { newSale } from './sale.ts';
+import type { Cleanup } from '../../testkit/cleanup.ts';
+import { Clicks, pathOf, type Route } from '../../testkit/sale/clicks.ts';
+import { newSale, type Where } from './sale.ts';
 
 const stock = 2_000;
 const seconds = 15;
@@ -12,20 +13,16 @@ const patience = 1_000;
 /**
  * Runs a sale that lasts long enough to watch it and to kill a node or Redis.
  *
- * @param {import('../../testkit/sale/clicks.ts').Route} route
- * @param {import('./sale.ts').Where} where
- * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
- * @returns {Promise<string>} how the burst ended, for the user
+ * @returns how the burst ended, for the user
  */
-export async function burst(route, where, cleanup) {
+export async function burst(route: Route, where: Where, cleanup: Cleanup): Promise<string> {
   const voucherId = await newSale(where, stock, route);
   const path = pathOf(route, voucherId);
   const clicks = new Clicks(32);
   cleanup.add(() => clicks.close());
   let user = 0;
   let waiting = 0;
-  /** @param {string} url */
-  const click = async (url) => {
+  const click = async (url: string) => {
     waiting++;
     // A node that was killed doesn't answer. The user has clicked on the others as well.
     await clicks.click(url + path, user).catch(() => {});

@@ -1,31 +1,27 @@
-import { routes } from '../../testkit/sale/clicks.ts';
-import { watchedSeconds } from './cron.ts';
-import { sale } from './sale.ts';
+import { routes, type Route } from '../../testkit/sale/clicks.ts';
+import { watchedSeconds, type CronResult } from './cron.ts';
+import type { KilledRun } from './killed-run.ts';
+import { sale, type SaleResult } from './sale.ts';
+import type { Speed } from './speed.ts';
 
 const expectedAnswers = ['201', '202', '400', '429'];
 
-/** @typedef {import('../../testkit/sale/clicks.ts').Route} Route */
+/** What --json prints. */
+export interface Results {
+  unprotected: Record<Route, SaleResult>;
+  protected: Record<Route, SaleResult>;
+  speed: Record<Route, Speed>;
+  cron: CronResult;
+  takeover: { ms: number; ttl: number };
+  killedRun: KilledRun;
+}
 
-/**
- * @typedef {object} Results what --json prints
- * @property {Record<Route, import('./sale.ts').SaleResult>} unprotected
- * @property {Record<Route, import('./sale.ts').SaleResult>} protected
- * @property {Record<Route, import('./speed.ts').Speed>} speed
- * @property {import('./cron.ts').CronResult} cron
- * @property {{ ms: number, ttl: number }} takeover
- * @property {import('./killed-run.ts').KilledRun} killedRun
- */
-
-/**
- * Returns the demo's claims that the results don't support.
- *
- * @param {Results} results
- * @param {number} wrongTicks
- * @returns {string[]}
- */
-export function brokenClaims({ unprotected, protected: guarded, speed, cron, takeover, killedRun }, wrongTicks) {
-  /** @type {[claim: string, holds: boolean][]} */
-  const claims = [
+/** Returns the demo's claims that the results don't support. */
+export function brokenClaims(
+  { unprotected, protected: guarded, speed, cron, takeover, killedRun }: Results,
+  wrongTicks: number,
+): string[] {
+  const claims: [claim: string, holds: boolean][] = [
     [
       'With database checks off, a mutex per process lets duplicate orders through',
       unprotected['in-process'].duplicates > 0,
@@ -65,7 +61,6 @@ export function brokenClaims({ unprotected, protected: guarded, speed, cron, tak
   return claims.filter(([, holds]) => !holds).map(([claim]) => claim);
 }
 
-/** @param {import('./sale.ts').SaleResult} result */
-function sellsAll({ orders, duplicates, oversold }) {
+function sellsAll({ orders, duplicates, oversold }: SaleResult) {
   return orders === sale.stock && duplicates === 0 && oversold === 0;
 }

@@ -1,12 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
+import type { News } from '../../apps/flash-sale/src/page/reports.js';
+import type { Cleanup } from '../../testkit/cleanup.ts';
 
-/**
- * @typedef {(detail: string) => string | Promise<string>} Action performs or starts an action, and returns a message
- *   for the user
- */
+/** Performs or starts an action, and returns a message for the user. */
+export type Action = (detail: string) => string | Promise<string>;
 
 export const measuring = 'The demo is measuring: the buttons work as soon as it has printed its figures';
 /** As many as the page shows. */
@@ -19,42 +20,39 @@ const keptNews = 8;
 export class Control {
   #server = createServer((request, response) => void this.#answer(request, response));
   #path = `/${randomUUID()}`;
-  /** The actions, keyed by the names that the page uses. @type {Record<string, Action>} */
-  actions = {};
-  /** The latest news, oldest first. @type {import('../../apps/flash-sale/src/page/reports.js').News[]} */
-  #news = [];
+  /** The actions, keyed by the names that the page uses. */
+  actions: Record<string, Action> = {};
+  /** The latest news, oldest first. */
+  #news: News[] = [];
 
   /**
    * Adds a line to "What happened", for every viewer.
    *
-   * @param {string} message
    * @returns the message
    */
-  tell(message) {
+  tell(message: string) {
     const id = (this.#news.at(-1)?.id ?? 0) + 1;
     this.#news = [...this.#news, { id, at: Date.now(), message }].slice(-keptNews);
     return message;
   }
 
-  /** @param {import('../../testkit/cleanup.ts').Cleanup} cleanup @returns {Promise<string>} the server's URL */
-  async listen(cleanup) {
+  /** @returns the server's URL */
+  async listen(cleanup: Cleanup): Promise<string> {
     this.#server.listen(0, '127.0.0.1');
     await once(this.#server, 'listening');
     cleanup.add(() => this.#server.close());
-    const { port } = /** @type {import('node:net').AddressInfo} */ (this.#server.address());
+    const { port } = this.#server.address() as AddressInfo;
     return `http://127.0.0.1:${port}${this.#path}`;
   }
 
-  /** @param {import('node:http').IncomingMessage} request @param {import('node:http').ServerResponse} response */
-  async #answer(request, response) {
+  async #answer(request: IncomingMessage, response: ServerResponse) {
     if (request.url !== this.#path) return void response.writeHead(404).end();
     const message = request.method === 'POST' ? await this.#perform(request) : undefined;
     response.setHeader('content-type', 'application/json').end(JSON.stringify({ message, news: this.#news }));
   }
 
-  /** @param {import('node:http').IncomingMessage} request */
-  async #perform(request) {
-    const { wish: name, detail } = /** @type {{ wish: string, detail: string }} */ (await json(request));
+  async #perform(request: IncomingMessage) {
+    const { wish: name, detail } = (await json(request)) as { wish: string; detail: string };
     const perform = this.actions[name];
     return perform ? perform(detail) : measuring;
   }

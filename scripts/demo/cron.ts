@@ -1,22 +1,25 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeStats } from '../../testkit/sale/node.ts';
+import type { Nodes } from '../../testkit/sale/nodes.ts';
 
 /** How long the job is watched; it is due every second. */
 export const watchedSeconds = 22;
 
-/**
- * @typedef {object} CronResult
- * @property {number} ticks seconds in which at least two nodes fired
- * @property {number} runs in these seconds
- * @property {number[]} byNode how many of these runs were on each node
- */
+export interface CronResult {
+  /** Seconds in which at least two nodes fired. */
+  ticks: number;
+  /** In these seconds. */
+  runs: number;
+  /** How many of these runs were on each node. */
+  byNode: number[];
+}
 
 /**
  * Watches the scheduled job on all nodes.
  *
- * @param {import('../../testkit/sale/nodes.ts').Nodes} nodes
- * @param {(second: number) => void} tell called every second
+ * @param tell called every second
  */
-export async function watchCron(nodes, tell) {
+export async function watchCron(nodes: Nodes, tell: (second: number) => void) {
   const first = Math.ceil(Date.now() / 1000) + 1;
   const last = first + watchedSeconds - 1;
   for (let second = first; second <= last; second++) {
@@ -27,14 +30,17 @@ export async function watchCron(nodes, tell) {
 }
 
 /**
- * @param {import('../../testkit/sale/node.ts').NodeStats[]} stats of each node
- * @param {number} first the first second to count, in Unix time
- * @param {number} last the last second to count
- * @returns {{ result: CronResult, wrongTicks: number }} `wrongTicks` counts the ticks without exactly one run
+ * @param stats of each node
+ * @param first the first second to count, in Unix time
+ * @param last the last second to count
+ * @returns `wrongTicks` counts the ticks without exactly one run
  */
-export function countTicks(stats, first, last) {
-  /** @type {CronResult} */
-  const result = { ticks: 0, runs: 0, byNode: stats.map(() => 0) };
+export function countTicks(
+  stats: NodeStats[],
+  first: number,
+  last: number,
+): { result: CronResult; wrongTicks: number } {
+  const result: CronResult = { ticks: 0, runs: 0, byNode: stats.map(() => 0) };
   let wrongTicks = 0;
   for (let second = first; second <= last; second++) {
     const byNode = stats.map(({ firings }) => firings.filter(({ at, tick = at }) => secondOf(tick) === second));
@@ -49,11 +55,7 @@ export function countTicks(stats, first, last) {
   return { result, wrongTicks };
 }
 
-/**
- * The second that a firing was meant for: timers may fire a little early.
- *
- * @param {number} at
- */
-function secondOf(at) {
+/** The second that a firing was meant for: timers may fire a little early. */
+function secondOf(at: number) {
   return Math.floor((at + 20) / 1000);
 }

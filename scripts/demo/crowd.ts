@@ -1,25 +1,24 @@
+import type { Clicks } from '../../testkit/sale/clicks.ts';
+
 export const connectionsPerNode = 32;
 
-/**
- * @typedef {object} Rush
- * @property {Record<string, number>} answers response counts by status
- * @property {number[]} waits the time from the start of the rush to each response, in ms, ascending
- * @property {number} ms until the last response
- */
+interface Rush {
+  /** Response counts by status. */
+  answers: Record<string, number>;
+  /** The time from the start of the rush to each response, in ms, ascending. */
+  waits: number[];
+  /** Until the last response. */
+  ms: number;
+}
 
 /**
  * All users click at the same moment, each on all nodes. Clicks queue when no connection is free.
  *
- * @param {import('../../testkit/sale/clicks.ts').Clicks} clicks
- * @param {string[]} urls of the route on each node
- * @param {number} users
- * @returns {Promise<Rush>}
+ * @param urls of the route on each node
  */
-export async function rush(clicks, urls, users) {
-  /** @type {Record<string, number>} */
-  const answers = {};
-  /** @type {number[]} */
-  const waits = [];
+export async function rush(clicks: Clicks, urls: string[], users: number): Promise<Rush> {
+  const answers: Record<string, number> = {};
+  const waits: number[] = [];
   const started = performance.now();
   await Promise.all(
     urls.flatMap((url) => {

@@ -1,22 +1,19 @@
-import { routes } from '../../testkit/sale/clicks.ts';
+import { routes, type Route } from '../../testkit/sale/clicks.ts';
 import { textTable } from '../../testkit/table.ts';
+import type { Results } from './claims.ts';
 import { sale } from './sale.ts';
 import { rounds, speedSale } from './speed.ts';
 
-/** The routes' display names. @type {Record<import('../../testkit/sale/clicks.ts').Route, string>} */
-export const routeNames = {
+/** The routes' display names. */
+export const routeNames: Record<Route, string> = {
   'in-process': 'mutex per process',
   simple: '@Locked, not renewed',
   locked: '@Locked',
   queued: 'queued route',
 };
 
-/**
- * Formats the closing summary, for a reader who has only run the demo.
- *
- * @param {import('./claims.ts').Results} results
- */
-export function ending({ unprotected, protected: guarded, speed, cron, takeover, killedRun }) {
+/** Formats the closing summary, for a reader who has only run the demo. */
+export function ending({ unprotected, protected: guarded, speed, cron, takeover, killedRun }: Results) {
   const { 'in-process': mutex, locked } = unprotected;
   const sold = [...new Set(routes.map((route) => guarded[route].orders))].join(' or ');
   const faster = speed.queued.perSecond / speed.locked.perSecond;
@@ -49,14 +46,11 @@ ${speedTable(speed)}
 `;
 }
 
-/** @param {number} count */
-const orders = (count) => (count === 1 ? '1 order' : `${count || 'no'} orders`);
+const orders = (count: number) => (count === 1 ? '1 order' : `${count || 'no'} orders`);
 
-/** @param {number} ms */
-const seconds = (ms) => `${(ms / 1_000).toFixed(1)} s`;
+const seconds = (ms: number) => `${(ms / 1_000).toFixed(1)} s`;
 
-/** @param {import('./claims.ts').Results['speed']} speed */
-function speedTable(speed) {
+function speedTable(speed: Results['speed']) {
   const head = ['route', 'responses/s', 'median wait', 'p99 wait', 'all orders saved in'];
   const rows = routes.map((route) => {
     const { perSecond, p50, p99, written } = speed[route];

@@ -5,7 +5,7 @@ import open from 'open';
 import { Cleanup, cleanUpOnSignals } from '../../testkit/cleanup.ts';
 import { GivenServerError } from '../../testkit/servers/given-servers.ts';
 import { Progress } from '../../testkit/progress.ts';
-import { routes } from '../../testkit/sale/clicks.ts';
+import { routes, type Route } from '../../testkit/sale/clicks.ts';
 import { createDatabase } from '../../testkit/sale/database.ts';
 import { Nodes } from '../../testkit/sale/nodes.ts';
 import { actions } from './actions.ts';
@@ -14,40 +14,28 @@ import { Control, measuring } from './control.ts';
 import { watchCron, watchedSeconds } from './cron.ts';
 import { ending, routeNames } from './ending.ts';
 import { killRun } from './killed-run.ts';
-import { runSale, showApiExamples, stockApiExamples } from './sale.ts';
-import { startServers } from './servers.ts';
+import { runSale, showApiExamples, stockApiExamples, type Where } from './sale.ts';
+import { startServers, type Servers } from './servers.ts';
 import { measureSpeed, turns } from './speed.ts';
 import { measureTakeover } from './takeover.ts';
 
 const json = process.argv.includes('--json');
 const staysOpen = process.argv.includes('--open');
-const report = (/** @type {unknown} */ error) =>
-  console.error(error instanceof GivenServerError ? error.message : error);
+const report = (error: unknown) => console.error(error instanceof GivenServerError ? error.message : error);
 const cleanup = new Cleanup(report);
 const control = new Control();
 const progress = new Progress(4 + 2 * routes.length + turns.length + watchedSeconds);
 
-/**
- * @template T
- * @param {string} label
- * @param {() => Promise<T>} work
- */
-async function step(label, work) {
+async function step<T>(label: string, work: () => Promise<T>) {
   progress.begin(label);
   const result = await work();
   progress.step();
   return result;
 }
 
-/**
- * Runs `work` once for each purchase route.
- *
- * @template T
- * @param {string} label
- * @param {(route: import('../../testkit/sale/clicks.ts').Route) => Promise<T>} work
- */
-async function byEachRoute(label, work) {
-  const results = /** @type {Record<import('../../testkit/sale/clicks.ts').Route, T>} */ ({});
+/** Runs `work` once for each purchase route. */
+async function byEachRoute<T>(label: string, work: (route: Route) => Promise<T>) {
+  const results = {} as Record<Route, T>;
   for (const route of routes) results[route] = await step(`${label}: ${routeNames[route]}`, () => work(route));
   return results;
 }
@@ -55,11 +43,9 @@ async function byEachRoute(label, work) {
 /**
  * Starts three nodes with their own database and key prefix, and runs a sale on each route.
  *
- * @param {import('./servers.ts').Servers} servers
- * @param {'on' | 'off'} safetyNets
- * @param {NodeJS.ProcessEnv} buttons the variable that turns on the page's buttons, if any
+ * @param buttons the variable that turns on the page's buttons, if any
  */
-async function startAndSell(servers, safetyNets, buttons = {}) {
+async function startAndSell(servers: Servers, safetyNets: 'on' | 'off', buttons: NodeJS.ProcessEnv = {}) {
   const label = safetyNets === 'on' ? 'Sale, database checks on' : 'Sale, database checks off';
   const database = await createDatabase(servers.database.url, `${servers.name}_${safetyNets}`, cleanup);
   const env = {
@@ -76,8 +62,7 @@ async function startAndSell(servers, safetyNets, buttons = {}) {
   return { where, sales: await byEachRoute(label, (route) => runSale(route, where)) };
 }
 
-/** @param {import('./servers.ts').Servers} servers */
-async function sellWithSafetyNets(servers) {
+async function sellWithSafetyNets(servers: Servers) {
   const buttons = staysOpen ? { DEMO_CONTROL_URL: await control.listen(cleanup) } : {};
   control.tell(measuring);
   const { where, sales } = await startAndSell(servers, 'on', buttons);
@@ -87,11 +72,8 @@ async function sellWithSafetyNets(servers) {
   return { where, sales, speed };
 }
 
-/**
- * @param {import('./servers.ts').Servers} servers
- * @param {import('./sale.ts').Where} where its nodes are stopped afterwards
- */
-async function watchJobAndCrashes({ redis, name }, where) {
+/** @param where its nodes are stopped afterwards */
+async function watchJobAndCrashes({ redis, name }: Servers, where: Where) {
   const [{ result: cron, wrongTicks }, takeover] = await Promise.all([
     watchCron(where.nodes, () => progress.step()),
     measureTakeover({ redisUrl: redis.url, prefix: `${name}:takeover`, cleanup }),

@@ -1,25 +1,26 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createConnection } from 'mysql2/promise';
+import type { Database } from '../../testkit/sale/database.ts';
+import type { Firing, SaleNode } from '../../testkit/sale/node.ts';
+import type { Nodes } from '../../testkit/sale/nodes.ts';
 
 /** The lease of the app's report, in ms. */
 const ttl = 10_000;
 
-/**
- * @typedef {object} KilledRun
- * @property {string} killed the node that was running the report
- * @property {string} finishedBy the node that completed the same tick
- * @property {number} attempt the number of the attempt that completed the tick
- * @property {number} ms from the kill until that attempt began
- * @property {number} ttl
- */
+export interface KilledRun {
+  /** The node that was running the report. */
+  killed: string;
+  /** The node that completed the same tick. */
+  finishedBy: string;
+  /** The number of the attempt that completed the tick. */
+  attempt: number;
+  /** From the kill until that attempt began. */
+  ms: number;
+  ttl: number;
+}
 
-/**
- * Kills the node that is running the report, and waits until another one has finished that tick.
- *
- * @param {{ nodes: import('../../testkit/sale/nodes.ts').Nodes, database: import('../../testkit/sale/database.ts').Database }} where
- * @returns {Promise<KilledRun>}
- */
-export async function killRun({ nodes, database }) {
+/** Kills the node that is running the report, and waits until another one has finished that tick. */
+export async function killRun({ nodes, database }: { nodes: Nodes; database: Database }): Promise<KilledRun> {
   const { node, tick } = await killInMidRun(nodes.all, database.url);
   const killedAt = Date.now();
   const others = nodes.all.filter((other) => other !== node);
@@ -27,19 +28,14 @@ export async function killRun({ nodes, database }) {
   return { killed: node.name, finishedBy: retry.node.name, attempt: retry.attempt ?? 0, ms: retry.at - killedAt, ttl };
 }
 
-/**
- * Kills a node in mid-run. A run takes only a few ms, so a table lock blocks it until the node is dead.
- *
- * @param {import('../../testkit/sale/node.ts').SaleNode[]} nodes
- * @param {string} databaseUrl
- */
-async function killInMidRun(nodes, databaseUrl) {
+/** Kills a node in mid-run. A run takes only a few ms, so a table lock blocks it until the node is dead. */
+async function killInMidRun(nodes: SaleNode[], databaseUrl: string) {
   const connection = await createConnection(databaseUrl);
   try {
     await connection.query('LOCK TABLES voucher_order WRITE');
     const lockedAt = Date.now();
     // A run that began just before the table lock is stuck too, unless it's about to end.
-    const isStuck = (/** @type {number} */ at) => at > lockedAt || (at > lockedAt - 2_000 && Date.now() > at + 5_000);
+    const isStuck = (at: number) => at > lockedAt || (at > lockedAt - 2_000 && Date.now() > at + 5_000);
     const run = await findRun(nodes, 'began the report', ({ at, done }) => done === false && isStuck(at));
     await run.node.kill();
     return run;
@@ -48,12 +44,8 @@ async function killInMidRun(nodes, databaseUrl) {
   }
 }
 
-/**
- * @param {import('../../testkit/sale/node.ts').SaleNode[]} nodes
- * @param {string} what for the error
- * @param {(run: import('../../testkit/sale/node.ts').Firing) => boolean} matches
- */
-async function findRun(nodes, what, matches) {
+/** @param what for the error */
+async function findRun(nodes: SaleNode[], what: string, matches: (run: Firing) => boolean) {
   for (const deadline = Date.now() + 60_000; Date.now() < deadline; await sleep(100)) {
     for (const node of nodes) {
       const run = (await node.stats()).firings.findLast(matches);

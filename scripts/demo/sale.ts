@@ -1,39 +1,35 @@
 import { Redis } from 'ioredis';
-import { Clicks, pathOf } from '../../testkit/sale/clicks.ts';
+import { Clicks, pathOf, type Route } from '../../testkit/sale/clicks.ts';
+import type { Database } from '../../testkit/sale/database.ts';
+import type { Nodes } from '../../testkit/sale/nodes.ts';
 import { until } from '../../testkit/until.ts';
 import { connectionsPerNode, rush } from './crowd.ts';
 
 /** Each user clicks once on each of three nodes. */
 export const sale = { stock: 100, users: 300, clicks: 3 };
 
-/** @typedef {import('../../testkit/sale/clicks.ts').Route} Route */
+export interface Where {
+  nodes: Nodes;
+  database: Database;
+}
 
-/**
- * @typedef {object} Where
- * @property {import('../../testkit/sale/nodes.ts').Nodes} nodes
- * @property {import('../../testkit/sale/database.ts').Database} database
- */
+export interface SaleResult {
+  requests: number;
+  /** Response counts by status. */
+  answers: Record<string, number>;
+  orders: number;
+  /** Orders of users who had one already. */
+  duplicates: number;
+  /** Orders beyond the stock. */
+  oversold: number;
+  stockLeft: number;
+  /** How often the unique index refused an order. */
+  indexHits: number;
+  ms: number;
+}
 
-/**
- * @typedef {object} SaleResult
- * @property {number} requests
- * @property {Record<string, number>} answers response counts by status
- * @property {number} orders
- * @property {number} duplicates orders of users who had one already
- * @property {number} oversold orders beyond the stock
- * @property {number} stockLeft
- * @property {number} indexHits how often the unique index refused an order
- * @property {number} ms
- */
-
-/**
- * One flash sale of a new voucher.
- *
- * @param {Route} route
- * @param {Where} where
- * @returns {Promise<SaleResult>}
- */
-export async function runSale(route, where) {
+/** One flash sale of a new voucher. */
+export async function runSale(route: Route, where: Where): Promise<SaleResult> {
   const { nodes, database } = where;
   const hitsBefore = await nodes.indexHits();
   const clicks = new Clicks(connectionsPerNode);
@@ -51,8 +47,12 @@ export async function runSale(route, where) {
   };
 }
 
-/** @param {Route} route @param {Where} where @param {Clicks} clicks @param {{ stock: number, users: number }} size */
-export async function sell(route, where, clicks, { stock, users }) {
+export async function sell(
+  route: Route,
+  where: Where,
+  clicks: Clicks,
+  { stock, users }: { stock: number; users: number },
+) {
   const voucherId = await newSale(where, stock, route);
   const path = pathOf(route, voucherId);
   const started = performance.now();
@@ -68,12 +68,9 @@ export async function sell(route, where, clicks, { stock, users }) {
 /**
  * Puts a voucher on sale, and returns when the route can sell it. Only the queued route has to wait, for its gate.
  *
- * @param {Where} where
- * @param {number} stock
- * @param {Route} [route]
  * @returns the voucher's id
  */
-export async function newSale(where, stock, route = 'queued') {
+export async function newSale(where: Where, stock: number, route: Route = 'queued') {
   const voucherId = await where.database.newVoucher(stock);
   if (route !== 'queued') return voucherId;
   await until('the gate is open', async () => (await booksOf(where, voucherId)).gate === 'open');
@@ -83,32 +80,25 @@ export async function newSale(where, stock, route = 'queued') {
 /**
  * Stocks voucher 1 and product 1, which the examples at `/api` use. Call it before any other sale.
  *
- * @param {Where} where
- * @param {{ REDIS_URL: string, REDIS_PREFIX: string }} env of the nodes
+ * @param env of the nodes
  */
-export async function stockApiExamples(where, { REDIS_URL, REDIS_PREFIX }) {
+export async function stockApiExamples(
+  where: Where,
+  { REDIS_URL, REDIS_PREFIX }: { REDIS_URL: string; REDIS_PREFIX: string },
+) {
   await newSale(where, sale.stock);
   const redis = new Redis(REDIS_URL);
   await redis.set(`${REDIS_PREFIX}:product:1`, sale.stock).finally(() => redis.disconnect());
 }
 
-/**
- * Orders voucher 1, because the sale's page shows that voucher while it has the latest order.
- *
- * @param {Where} where
- */
-export async function showApiExamples({ nodes }) {
+/** Orders voucher 1, because the sale's page shows that voucher while it has the latest order. */
+export async function showApiExamples({ nodes }: Where) {
   const clicks = new Clicks(1);
   await clicks.click(nodes.urls[0] + pathOf('locked', 1), 1).finally(() => clicks.close());
 }
 
-/**
- * Asks one node after the other, because a node that is dead or still starting refuses the connection.
- *
- * @param {Where} where
- * @param {number} voucherId
- */
-async function booksOf({ nodes }, voucherId) {
+/** Asks one node after the other, because a node that is dead or still starting refuses the connection. */
+async function booksOf({ nodes }: Where, voucherId: number) {
   for (const node of nodes.all) {
     const books = await node.books(voucherId).catch(() => undefined);
     if (books) return books;

@@ -1,10 +1,16 @@
 import { randomBytes } from 'node:crypto';
+import type { Cleanup } from '../../testkit/cleanup.ts';
 import { checkGivenServers, deleteKeys, dropDatabases, explain } from '../../testkit/servers/given-servers.ts';
 import { createDatabase } from '../../testkit/sale/database.ts';
 import { startMariadb, startRedis } from '../../testkit/servers/index.ts';
+import type { ServerProcess } from '../../testkit/servers/server-process.ts';
 
-/** @typedef {Awaited<ReturnType<typeof startServers>>} Servers */
-/** @typedef {{ url: string, restart?: () => Promise<void> }} Server only a private server may be restarted */
+export type Servers = Awaited<ReturnType<typeof startServers>>;
+/** Only a private server may be restarted. */
+export interface Server {
+  url: string;
+  restart?: () => Promise<void>;
+}
 
 /** Writes each accepted order to disk, so that it survives a restart. */
 const durable = ['--appendonly', 'yes', '--appendfsync', 'always'];
@@ -12,16 +18,14 @@ const durable = ['--appendonly', 'yes', '--appendfsync', 'always'];
 /**
  * Starts private servers, or uses those at REDIS_URL and DATABASE_URL. The cleanup removes whatever has the returned
  * `name` from the latter.
- *
- * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
- * @param {(line: string) => void} tell
- * @returns {Promise<{ redis: Server, database: Server, name: string }>}
  */
-export async function startServers(cleanup, tell) {
+export async function startServers(
+  cleanup: Cleanup,
+  tell: (line: string) => void,
+): Promise<{ redis: Server; database: Server; name: string }> {
   /** A unique prefix for every Redis key and database name of this run. */
   const name = `flash_sale_demo_${randomBytes(6).toString('hex')}`;
-  /** @param {string} variable @param {string} what @param {() => Promise<void>} remove */
-  const removeLater = (variable, what, remove) =>
+  const removeLater = (variable: string, what: string, remove: () => Promise<void>) =>
     cleanup.add(() =>
       remove().catch((error) => {
         throw explain(
@@ -31,7 +35,7 @@ export async function startServers(cleanup, tell) {
         );
       }),
     );
-  const tryDatabase = async (/** @type {string} */ url) => {
+  const tryDatabase = async (url: string) => {
     const check = await createDatabase(url, `${name}_check`, cleanup);
     removeLater('DATABASE_URL', 'databases', () => dropDatabases(check.url, name));
   };
@@ -44,12 +48,7 @@ export async function startServers(cleanup, tell) {
   return { redis, database, name };
 }
 
-/**
- * @param {Promise<import('../../testkit/servers/server-process.ts').ServerProcess & { url: string }>} starting
- * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
- * @returns {Promise<Server>}
- */
-async function privateServer(starting, cleanup) {
+async function privateServer(starting: Promise<ServerProcess & { url: string }>, cleanup: Cleanup): Promise<Server> {
   const server = await starting;
   cleanup.add(() => server.stop());
   return server;

@@ -1,18 +1,26 @@
-import { Clicks, routes } from '../../testkit/sale/clicks.ts';
+import { Clicks, routes, type Route } from '../../testkit/sale/clicks.ts';
 import { connectionsPerNode } from './crowd.ts';
-import { sell } from './sale.ts';
+import { sell, type Where } from './sale.ts';
 
-/** @typedef {import('../../testkit/sale/clicks.ts').Route} Route */
-/** @typedef {{ route: Route, waits: number[], ms: number, written: number }} Sample one sale */
+/** One sale. */
+interface Sample {
+  route: Route;
+  waits: number[];
+  ms: number;
+  written: number;
+}
 
-/**
- * @typedef {object} Speed over all rounds
- * @property {number} requests
- * @property {number} perSecond responses per second
- * @property {number} p50 the median wait for a response, in ms
- * @property {number} p99
- * @property {number} written the mean time until all orders of a round were in the database, in ms
- */
+/** Over all rounds. */
+export interface Speed {
+  requests: number;
+  /** Responses per second. */
+  perSecond: number;
+  /** The median wait for a response, in ms. */
+  p50: number;
+  p99: number;
+  /** The mean time until all orders of a round were in the database, in ms. */
+  written: number;
+}
 
 /** There's a voucher for each user, because this sale measures how fast a route accepts orders. */
 export const speedSale = { stock: 64, users: 64 };
@@ -22,13 +30,12 @@ export const rounds = 4;
 export const turns = Array.from({ length: rounds }, (_, round) => (round % 2 ? routes.toReversed() : routes)).flat();
 
 /**
- * @param {import('./sale.ts').Where} where nodes that have already run a sale on every route
- * @param {() => void} onTurn called after each turn
+ * @param where nodes that have already run a sale on every route
+ * @param onTurn called after each turn
  */
-export async function measureSpeed(where, onTurn) {
+export async function measureSpeed(where: Where, onTurn: () => void) {
   const clicks = new Clicks(connectionsPerNode);
-  /** @type {Sample[]} */
-  const samples = [];
+  const samples: Sample[] = [];
   try {
     // Opens the connections, which the first route would otherwise pay for.
     await sell('queued', where, clicks, { stock: 0, users: connectionsPerNode });
@@ -39,17 +46,15 @@ export async function measureSpeed(where, onTurn) {
   } finally {
     clicks.close();
   }
-  return /** @type {Record<Route, Speed>} */ (
-    Object.fromEntries(routes.map((route) => [route, speedOf(route, samples)]))
-  );
+  return Object.fromEntries(routes.map((route) => [route, speedOf(route, samples)])) as Record<Route, Speed>;
 }
 
-/** @param {Route} route @param {Sample[]} samples of all routes @returns {Speed} */
-export function speedOf(route, samples) {
+/** @param samples of all routes */
+export function speedOf(route: Route, samples: Sample[]): Speed {
   const own = samples.filter((sample) => sample.route === route);
   const waits = own.flatMap((sample) => sample.waits).sort((a, b) => a - b);
-  const total = (/** @type {'ms' | 'written'} */ field) => own.reduce((sum, sample) => sum + sample[field], 0);
-  const percentile = (/** @type {number} */ share) => Math.round(waits[Math.ceil(share * waits.length) - 1] ?? 0);
+  const total = (field: 'ms' | 'written') => own.reduce((sum, sample) => sum + sample[field], 0);
+  const percentile = (share: number) => Math.round(waits[Math.ceil(share * waits.length) - 1] ?? 0);
   return {
     requests: waits.length,
     perSecond: Math.round((1_000 * waits.length) / total('ms')),

@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { createLockClient } from 'nestjs-redis-lock';
 import { Child } from '../../testkit/child.ts';
+import type { Cleanup } from '../../testkit/cleanup.ts';
 import { readyWithinMs } from '../../testkit/servers/server-process.ts';
 
 const holderScript = fileURLToPath(new URL('lock-holder.ts', import.meta.url));
@@ -11,10 +12,17 @@ const ttl = 3_000;
  * Kills a lock's holder while another client waits. The kill comes right after a renewal, which is the worst case: the
  * whole lease has yet to expire.
  *
- * @param {{ redisUrl: string, prefix: string, cleanup: import('../../testkit/cleanup.ts').Cleanup }} where
- * @returns {Promise<{ ms: number, ttl: number }>} how long the next holder waited after the kill
+ * @returns how long the next holder waited after the kill
  */
-export async function measureTakeover({ redisUrl, prefix, cleanup }) {
+export async function measureTakeover({
+  redisUrl,
+  prefix,
+  cleanup,
+}: {
+  redisUrl: string;
+  prefix: string;
+  cleanup: Cleanup;
+}): Promise<{ ms: number; ttl: number }> {
   const env = { ...process.env, REDIS_URL: redisUrl, LOCK_PREFIX: prefix, LOCK_KEY: key, LOCK_TTL: String(ttl) };
   const holder = new Child(process.execPath, [holderScript], { env });
   cleanup.add(() => holder.stop());

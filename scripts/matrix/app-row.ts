@@ -4,7 +4,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { until } from '../../testkit/until.ts';
 import { inStyleOf } from './page-app.ts';
-import { withRedis, withTwoNodes } from './running-app.ts';
+import type { Project } from './project.ts';
+import type { AppRow } from './rows.ts';
+import { withRedis, withTwoNodes, type RunningApp } from './running-app.ts';
+import type { Sources } from './sources.ts';
 
 const template = fileURLToPath(new URL('app', import.meta.url));
 
@@ -18,13 +21,10 @@ it('loads @nestjs/config', () => expect(new ConfigService({ TTL: '5s' }).get('TT
 /**
  * Builds an app like the one from `nest new`, runs its tests, starts two nodes, and checks locking over HTTP.
  *
- * @param {import('./rows.ts').AppRow} row
- * @param {import('./project.ts').Project} project
- * @param {import('./sources.ts').Sources} sources
- * @param {boolean} [withCli] whether to build with `nest build` instead of `tsc`. The Nest CLI takes longer to install
- *   than all other packages together
+ * @param withCli whether to build with `nest build` instead of `tsc`. The Nest CLI takes longer to install than all
+ *   other packages together
  */
-export async function tryApp(row, project, { tarball }, withCli = true) {
+export async function tryApp(row: AppRow, project: Project, { tarball }: Sources, withCli = true) {
   await writeSources(row, project);
   if ('@nestjs/config' in row.packages) project.write('src/config.spec.ts', inStyleOf(row, CONFIG_SPEC));
   writeSettings(row, project);
@@ -37,11 +37,7 @@ export async function tryApp(row, project, { tarball }, withCli = true) {
   await lockOverHttp(project, row.bare);
 }
 
-/**
- * @param {import('./rows.ts').AppRow} row
- * @param {import('./project.ts').Project} project
- */
-async function writeSources(row, project) {
+async function writeSources(row: AppRow, project: Project) {
   const without = [row.bare && 'health.module.ts', (row.bare ?? row.oldest) && 'metrics.spec.ts'];
   const sources = (await readdir(join(template, 'src'))).filter((name) => !without.includes(name));
   for (const path of ['one-copy.cjs', 'worker.mjs', ...sources.map((name) => `src/${name}`)]) {
@@ -53,11 +49,7 @@ async function writeSources(row, project) {
   }
 }
 
-/**
- * @param {import('./rows.ts').AppRow} row
- * @param {import('./project.ts').Project} project
- */
-function writeSettings({ esm, runner, oldest }, project) {
+function writeSettings({ esm, runner, oldest }: AppRow, project: Project) {
   const nodenext = { module: 'nodenext', moduleResolution: 'nodenext', resolvePackageJsonExports: true };
   const compilerOptions = {
     ...(oldest ? { module: 'commonjs' } : nodenext),
@@ -98,12 +90,7 @@ function writeSettings({ esm, runner, oldest }, project) {
   project.write('jest.config.json', settings);
 }
 
-/**
- * @param {import('./rows.ts').AppRow} row
- * @param {import('./project.ts').Project} project
- * @param {string} url
- */
-async function test({ esm, runner, packages }, project, url) {
+async function test({ esm, runner, packages }: AppRow, project: Project, url: string) {
   const env = { REDIS_URL: url };
   if (runner === 'vitest') {
     await project.bin('vitest', ['run'], env);
@@ -115,14 +102,14 @@ async function test({ esm, runner, packages }, project, url) {
   await project.run('node', [...flags, 'node_modules/jest/bin/jest.js'], env);
 }
 
-/** @param {import('./project.ts').Project} project */
-async function tryOptionalPeers(project) {
+async function tryOptionalPeers(project: Project) {
   project.write('optional-peers.mjs', await readFile(join(template, 'optional-peers.mjs'), 'utf8'));
   await withRedis(async (url) => void (await project.run('node', ['optional-peers.mjs'], { REDIS_URL: url })));
 }
 
-/** @param {{ ask: (path: string, method: 'GET') => Promise<{ status: number, text: string }> }[]} nodes */
-async function checkHealth(nodes) {
+async function checkHealth(
+  nodes: { ask: (path: string, method: 'GET') => Promise<{ status: number; text: string }> }[],
+) {
   for (const { status, text } of await Promise.all(nodes.map((node) => node.ask('health', 'GET')))) {
     if (status !== 200 || JSON.parse(text).details.locks.status !== 'up') throw new Error(`Not healthy: ${text}`);
   }
@@ -131,11 +118,8 @@ async function checkHealth(nodes) {
   }
 }
 
-/**
- * @param {import('./project.ts').Project} project
- * @param {boolean} [isBare] the app has no scheduler, so its job is triggered over HTTP
- */
-async function lockOverHttp(project, isBare) {
+/** @param isBare the app has no scheduler, so its job is triggered over HTTP */
+async function lockOverHttp(project: Project, isBare?: boolean) {
   await withTwoNodes(project, async (nodes, redisUrl) => {
     const answers = await Promise.all([...nodes, ...nodes, ...nodes].map((node) => node.ask('stock/42', 'POST')));
     const taken = answers.map(({ text }) => JSON.parse(text));
@@ -157,8 +141,7 @@ async function lockOverHttp(project, isBare) {
   });
 }
 
-/** @param {import('./running-app.ts').RunningApp} node */
-async function checkShutdown(node) {
+async function checkShutdown(node: RunningApp) {
   const stopped = node.printed(/The request waits for SIGTERM/).then(() => node.stop());
   const [late] = await Promise.all([node.ask('edges/late', 'POST'), stopped]);
   assert.deepStrictEqual(late, { status: 201, text: 'locked' });

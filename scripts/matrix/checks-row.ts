@@ -2,19 +2,16 @@ import { readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { freePort } from '../../testkit/servers/free-port.ts';
 import { root } from '../../testkit/run.mjs';
+import type { Project } from './project.ts';
+import type { PlainRow } from './rows.ts';
 import { withRedis } from './running-app.ts';
+import type { Sources } from './sources.ts';
 
 /** The files in `test/nest/entry-points` that export the `CHECKS` of a spec, and need no test runner. */
 const FILES = ['grpc-uploads.ts', 'events-and-results.ts'];
 
-/**
- * Runs those checks on another Nest version.
- *
- * @param {import('./rows.ts').PlainRow} row
- * @param {import('./project.ts').Project} project
- * @param {import('./sources.ts').Sources} sources
- */
-export async function tryChecks({ packages }, project, { tarball }) {
+/** Runs those checks on another Nest version. */
+export async function tryChecks({ packages }: PlainRow, project: Project, { tarball }: Sources) {
   for (const name of FILES) project.write(name, await readFile(join(root, 'test/nest/entry-points', name), 'utf8'));
   project.write(
     'main.mjs',

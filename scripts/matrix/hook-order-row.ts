@@ -1,14 +1,11 @@
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { CheckoutCopy } from '../../testkit/checkout-copy.ts';
+import type { Project } from './project.ts';
+import type { PlainRow } from './rows.ts';
 
-/**
- * Runs the specs of the order of hooks in a copy of the checkout that has the row's packages.
- *
- * @param {import('./rows.ts').PlainRow} row
- * @param {import('./project.ts').Project} project
- */
-export async function tryHookOrder({ packages }, project) {
+/** Runs the specs of the order of hooks in a copy of the checkout that has the row's packages. */
+export async function tryHookOrder({ packages }: PlainRow, project: Project) {
   project.write('package.json', { private: true, dependencies: packages });
   // Each package brings its own dependencies along, and finds its peers in the copy.
   await project.npmInstall('--install-strategy=nested', '--legacy-peer-deps');

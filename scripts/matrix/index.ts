@@ -27,6 +27,7 @@ import {
   transportsRow,
   tsRestRow,
   typesRows,
+  type Row,
 } from './rows.ts';
 import { tryScript } from './script-row.ts';
 import { Sources } from './sources.ts';
@@ -45,14 +46,13 @@ const { values } = parseArgs({
   },
 });
 
-/** @typedef {(project: Project, sources: Sources) => Promise<void>} Attempt */
+type Attempt = (project: Project, sources: Sources) => Promise<void>;
 
-/** @type {(import('./rows.ts').Row & { attempt: Attempt })[]} */
-const all = [
-  ...scriptRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryScript(row, ...on) })),
-  ...appRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryApp(row, ...on, !values.reduced) })),
-  ...newcomerRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryAsNewcomer(row, ...on) })),
-  ...typesRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryTypes(row, ...on) })),
+const all: (Row & { attempt: Attempt })[] = [
+  ...scriptRows.map((row) => ({ ...row, attempt: (...on: Parameters<Attempt>) => tryScript(row, ...on) })),
+  ...appRows.map((row) => ({ ...row, attempt: (...on: Parameters<Attempt>) => tryApp(row, ...on, !values.reduced) })),
+  ...newcomerRows.map((row) => ({ ...row, attempt: (...on: Parameters<Attempt>) => tryAsNewcomer(row, ...on) })),
+  ...typesRows.map((row) => ({ ...row, attempt: (...on: Parameters<Attempt>) => tryTypes(row, ...on) })),
   { ...checksRow, attempt: (...on) => tryChecks(checksRow, ...on) },
   { ...transportsRow, attempt: (...on) => tryTransports(transportsRow, ...on) },
   { ...hookOrderRow, attempt: (project) => tryHookOrder(hookOrderRow, project) },
@@ -68,10 +68,8 @@ const cleanup = new Cleanup();
 cleanUpOnSignals(cleanup);
 try {
   const sources = await Sources.make(makeProject('sources').folder);
-  /** @type {Awaited<ReturnType<typeof tryRow>>[]} */
-  const results = [];
-  /** @param {Iterable<typeof all[number]>} left */
-  const tryRows = async (left) => {
+  const results: Awaited<ReturnType<typeof tryRow>>[] = [];
+  const tryRows = async (left: Iterable<(typeof all)[number]>) => {
     for (const row of left) results[rows.indexOf(row)] = await tryRow(row, sources);
   };
   const suites = rows.filter(({ name }) => name === instrumentedRow.name);
@@ -93,15 +91,13 @@ function choose() {
   });
 }
 
-/** @param {string} name */
-function makeProject(name) {
+function makeProject(name: string) {
   const project = new Project(name, values.latest && name !== 'oldest');
   cleanup.add(() => project.remove());
   return project;
 }
 
-/** @param {typeof all[number]} row @param {Sources} sources */
-async function tryRow({ name, what, attempt }, sources) {
+async function tryRow({ name, what, attempt }: (typeof all)[number], sources: Sources) {
   const project = makeProject(name);
   const from = Date.now();
   const passed = await attempt(project, sources).then(
@@ -117,8 +113,7 @@ async function tryRow({ name, what, attempt }, sources) {
   return { name, what, passed, seconds };
 }
 
-/** @param {Awaited<ReturnType<typeof tryRow>>[]} results */
-async function report(results) {
+async function report(results: Awaited<ReturnType<typeof tryRow>>[]) {
   console.log('\n| row | what | result | seconds |\n| --- | --- | --- | ---: |');
   for (const { name, what, passed, seconds } of results) {
     console.log(`| ${name} | ${what} | ${passed ? 'passed' : 'FAILED'} | ${seconds} |`);

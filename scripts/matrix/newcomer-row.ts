@@ -1,7 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { addLine, inStyleOf, readPageApp } from './page-app.ts';
-import { withRedis, withTwoNodes } from './running-app.ts';
+import type { Project } from './project.ts';
+import type { NewcomerRow } from './rows.ts';
+import { withRedis, withTwoNodes, type RunningApp } from './running-app.ts';
+import type { Sources } from './sources.ts';
 
 /** The pages that a newcomer follows first. */
 const FIRST = ['README.md'];
@@ -12,12 +15,8 @@ const NEXT = ['docs/getting-started.md', 'docs/testing.md'];
 /**
  * Follows the docs in an app fresh from `nest new`. Then builds, lints and tests the app, and tries to sync the same
  * order on two nodes.
- *
- * @param {import('./rows.ts').NewcomerRow} row
- * @param {import('./project.ts').Project} shop
- * @param {import('./sources.ts').Sources} sources
  */
-export async function tryAsNewcomer(row, shop, sources) {
+export async function tryAsNewcomer(row: NewcomerRow, shop: Project, sources: Sources) {
   const nest = ['--yes', `@nestjs/cli@${row.cli}`, 'new', 'shop', '--directory', '.'];
   await shop.run('npx', [...nest, '--skip-git', '--package-manager', 'npm']);
   await shop.run('npm', ['install', '--no-audit', '--no-fund', row.schedule]);
@@ -42,8 +41,8 @@ export async function tryAsNewcomer(row, shop, sources) {
   });
 }
 
-/** @param {string[]} pages @throws if two pages contradict each other. */
-async function appOf(pages) {
+/** @throws if two pages contradict each other. */
+async function appOf(pages: string[]) {
   const apps = await Promise.all(pages.map(readPageApp));
   const files = new Map(apps.flatMap((app) => app.files));
   const lines = apps[0]?.lines ?? [];
@@ -57,8 +56,7 @@ async function appOf(pages) {
   return { files, lines };
 }
 
-/** @param {import('./running-app.ts').RunningApp[]} nodes */
-async function syncOnBoth(nodes) {
+async function syncOnBoth(nodes: RunningApp[]) {
   const responses = await Promise.all(nodes.map((node) => node.ask('orders/7/sync', 'POST')));
   const statuses = responses.map(({ status }) => status).sort((one, other) => one - other);
   if (String(statuses) !== '201,429')

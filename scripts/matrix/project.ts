@@ -9,13 +9,14 @@ const commandWithinMs = 20 * 60_000;
 
 /** A temporary project that uses the package. It's outside the repository and has its own dependencies. */
 export class Project {
+  /** The folder that contains the project's package.json. */
+  folder;
   #janitor;
   #latest;
 
-  /** @param {string} name @param {boolean} [latest] whether to install newer versions than the pinned ones */
-  constructor(name, latest = false) {
+  /** @param latest whether to install newer versions than the pinned ones */
+  constructor(name: string, latest = false) {
     this.#latest = latest;
-    /** The folder that contains the project's package.json. */
     this.folder = mkdtempSync(join(tmpdir(), `redis-lock-matrix-${name}-`));
     this.#janitor = new Janitor(this.folder);
   }
@@ -25,59 +26,43 @@ export class Project {
     return this.#janitor.finish();
   }
 
-  /**
-   * @param {string} path
-   * @param {string | object} content an object becomes JSON
-   */
-  write(path, content) {
+  /** @param content an object becomes JSON */
+  write(path: string, content: string | object) {
     const file = join(this.folder, path);
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, typeof content === 'string' ? content : JSON.stringify(content, null, 2));
   }
 
-  /**
-   * @param {Record<string, string>} packages
-   * @param {string} tarball
-   * @param {object} [manifest] extra fields for package.json
-   */
-  async install(packages, tarball, manifest = {}) {
+  /** @param manifest extra fields for package.json */
+  async install(packages: Record<string, string>, tarball: string, manifest: object = {}) {
     const dependencies = { ...this.versionsOf(packages), 'nestjs-redis-lock': `file:${tarball}` };
     this.write('package.json', { name: 'app', private: true, ...manifest, dependencies });
     await this.npmInstall();
   }
 
-  /** @param {string[]} added */
-  async npmInstall(...added) {
+  async npmInstall(...added: string[]) {
     const cache = this.#latest ? '--prefer-online' : '--prefer-offline';
     await this.run('npm', ['install', cache, '--no-audit', '--no-fund', '--loglevel=error', ...added]);
   }
 
-  /** Returns the versions or ranges to put in package.json. @param {Record<string, string>} packages */
-  versionsOf(packages) {
-    const widen = (/** @type {string} */ version) =>
-      this.#latest ? version.replace(/^\d+\.\d+\.\d+$/, '^$&') : version;
+  /** Returns the versions or ranges to put in package.json. */
+  versionsOf(packages: Record<string, string>) {
+    const widen = (version: string) => (this.#latest ? version.replace(/^\d+\.\d+\.\d+$/, '^$&') : version);
     return Object.fromEntries(Object.entries(packages).map(([name, version]) => [name, widen(version)]));
   }
 
   /**
    * Runs a program in the project's folder.
    *
-   * @param {string} program
-   * @param {string[]} args
-   * @param {NodeJS.ProcessEnv} [env]
    * @throws if the program fails. The error includes its output.
    */
-  async run(program, args, env) {
+  async run(program: string, args: string[], env?: NodeJS.ProcessEnv) {
     const options = { cwd: this.folder, env: { ...outsideOfNpm(), ...env }, timeout: commandWithinMs };
     return run(program, args, { ...options, janitor: this.#janitor });
   }
 
-  /**
-   * @param {string} name a binary from an installed package
-   * @param {string[]} args
-   * @param {NodeJS.ProcessEnv} [env]
-   */
-  async bin(name, args, env) {
+  /** @param name a binary from an installed package */
+  async bin(name: string, args: string[], env?: NodeJS.ProcessEnv) {
     return this.run('npm', ['exec', '--no', '--', name, ...args], env);
   }
 }

@@ -1,10 +1,9 @@
 // Reads the supported versions from package.json and the manual, so that the matrix can't drift from them.
 import { readFileSync } from 'node:fs';
 
-const read = (/** @type {string} */ path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
+const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 
-/** @type {Record<string, string>} */
-const peers = JSON.parse(read('package.json')).peerDependencies;
+const peers: Record<string, string> = JSON.parse(read('package.json')).peerDependencies;
 
 /** The oldest version that each peer range allows. */
 export const oldestPeers = Object.fromEntries(Object.entries(peers).map(([name, range]) => [name, oldestIn(range)]));
@@ -15,8 +14,8 @@ export const oldestTypescript = /^\| TypeScript +\| (\d+\.\d+)\+/m.exec(read('do
 /** What the manual says to install for metrics. */
 export const metricsPackages = packagesIn(/^npm install (.+)$/m.exec(read('docs/monitoring.md'))?.[1] ?? '');
 
-/** @param {string} range such as `^5.2.5 || ^6.0.0` */
-function oldestIn(range) {
+/** @param range such as `^5.2.5 || ^6.0.0` */
+function oldestIn(range: string) {
   const versions = range.split('||').map((part) => {
     const version = /^\^(\d+\.\d+\.\d+)$/.exec(part.trim())?.[1];
     if (!version) throw new Error(`The matrix can't read the peer range "${range}": write it as ^1.2.3 || ^2.0.0`);
@@ -25,7 +24,7 @@ function oldestIn(range) {
   return versions.sort((one, other) => one.localeCompare(other, 'en', { numeric: true }))[0] ?? '';
 }
 
-/** @param {string} line such as `a@1 @b/c@2` @returns {Record<string, string>} */
-function packagesIn(line) {
+/** @param line such as `a@1 @b/c@2` */
+function packagesIn(line: string): Record<string, string> {
   return Object.fromEntries([...line.matchAll(/(\S+)@(\S+)/g)].map(([, name = '', version = '']) => [name, version]));
 }

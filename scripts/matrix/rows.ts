@@ -2,22 +2,24 @@
 import { IS_FULL_RUN } from '../../testkit/full-run.mjs';
 import { metricsPackages, oldestPeers, oldestTypescript } from './promised.ts';
 
-/**
- * @typedef {{ name: string, what: string, reduced?: boolean }} Row `what`: the description in the results table;
- *   `reduced`: whether `--reduced` includes the row
- */
-/** @typedef {Row & { packages: Record<string, string> }} PlainRow */
-/** @typedef {typeof appRows[number]} AppRow */
-/** @typedef {typeof newcomerRows[number]} NewcomerRow */
-/** @typedef {typeof scriptRows[number]} ScriptRow */
-/** @typedef {typeof typesRows[number]} TypesRow */
+/** `what`: the description in the results table; `reduced`: whether `--reduced` includes the row. */
+export interface Row {
+  name: string;
+  what: string;
+  reduced?: boolean;
+}
+
+export type PlainRow = Row & { packages: Record<string, string> };
+export type AppRow = (typeof appRows)[number];
+export type NewcomerRow = (typeof newcomerRows)[number];
+export type ScriptRow = (typeof scriptRows)[number];
+export type TypesRow = (typeof typesRows)[number];
 
 const ioredis5 = { ioredis: '5.11.1' };
 const ioredis6 = { ioredis: '6.2.0' };
 const common = { 'reflect-metadata': '0.2.2', rxjs: '7.8.2', '@types/node': '26.6.13' };
 
-/** @param {string} nest @param {string} cli */
-const nest = (nest, cli) => ({
+const nest = (nest: string, cli: string) => ({
   '@nestjs/common': nest,
   '@nestjs/core': nest,
   '@nestjs/platform-express': nest,
@@ -155,8 +157,9 @@ export const typesRows = [
 
 const grpc = { '@grpc/grpc-js': '1.14.7', '@grpc/proto-loader': '0.8.1' };
 
-/** @param {string[]} names packages of Nest that are released together */
-const ofNest11 = (...names) => Object.fromEntries(names.map((name) => [`@nestjs/${name}`, nest11['@nestjs/core']]));
+/** @param names packages of Nest that are released together */
+const ofNest11 = (...names: string[]) =>
+  Object.fromEntries(names.map((name) => [`@nestjs/${name}`, nest11['@nestjs/core']]));
 
 export const checksRow = {
   name: 'entry-points-nest11',

@@ -1,14 +1,15 @@
 import { Child } from '../../testkit/child.ts';
 import { freePort, startRedis } from '../../testkit/servers/index.ts';
 import { until } from '../../testkit/until.ts';
-import { outsideOfNpm } from './project.ts';
+import { outsideOfNpm, type Project } from './project.ts';
 
 const endsWithinMs = 30_000;
 
 /** A running process of a project's built app. */
 export class RunningApp extends Child {
-  /** @param {import('./project.ts').Project} project @param {string} redisUrl @param {number} port */
-  constructor({ folder }, redisUrl, port) {
+  url;
+
+  constructor({ folder }: Project, redisUrl: string, port: number) {
     const env = { ...outsideOfNpm(), REDIS_URL: redisUrl, PORT: String(port) };
     super(process.execPath, ['dist/main.js'], { cwd: folder, env });
     this.url = `http://127.0.0.1:${port}`;
@@ -19,29 +20,20 @@ export class RunningApp extends Child {
     await until('the app answers', async () => (await this.ask('', 'GET')).status > 0);
   }
 
-  /**
-   * @param {string} path
-   * @param {'GET' | 'POST'} method
-   */
-  async ask(path, method) {
+  async ask(path: string, method: 'GET' | 'POST') {
     const answer = await fetch(`${this.url}/${path}`, { method });
     return { status: answer.status, text: await answer.text() };
   }
 
-  /** @override @throws if the app has to be killed. */
-  async stop() {
+  /** @throws if the app has to be killed. */
+  override async stop() {
     await super.stop(endsWithinMs);
     if (this.ending === 'SIGKILL') throw new Error(`The app did not shut down\n${this.output}`);
   }
 }
 
-/**
- * Starts a Redis, and two nodes of the app that use it.
- *
- * @param {import('./project.ts').Project} project
- * @param {(nodes: RunningApp[], redisUrl: string) => Promise<void>} work
- */
-export async function withTwoNodes(project, work) {
+/** Starts a Redis, and two nodes of the app that use it. */
+export async function withTwoNodes(project: Project, work: (nodes: RunningApp[], redisUrl: string) => Promise<void>) {
   await withRedis(async (url) => {
     const nodes = await Promise.all([1, 2].map(async () => new RunningApp(project, url, await freePort())));
     try {
@@ -53,8 +45,8 @@ export async function withTwoNodes(project, work) {
   });
 }
 
-/** @param {(url: string) => Promise<void>} work gets the URL of a private Redis */
-export async function withRedis(work) {
+/** @param work gets the URL of a private Redis */
+export async function withRedis(work: (url: string) => Promise<void>) {
   const redis = await startRedis();
   try {
     await work(redis.url);

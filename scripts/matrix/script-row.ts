@@ -1,16 +1,13 @@
 import assert from 'node:assert';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Project } from './project.ts';
+import type { ScriptRow } from './rows.ts';
 import { withRedis } from './running-app.ts';
+import type { Sources } from './sources.ts';
 
-/**
- * Uses `nestjs-redis-lock/core`, the command line and `node:test` in a project without Nest.
- *
- * @param {import('./rows.ts').ScriptRow} row
- * @param {import('./project.ts').Project} project
- * @param {import('./sources.ts').Sources} sources
- */
-export async function tryScript(row, project, sources) {
+/** Uses `nestjs-redis-lock/core`, the command line and `node:test` in a project without Nest. */
+export async function tryScript(row: ScriptRow, project: Project, sources: Sources) {
   project.write('package.json', { name: 'script', private: true, dependencies: project.versionsOf(row.packages) });
   await sources.install(row, project);
   const installed = await readdir(join(project.folder, 'node_modules', row.pnpm ? '.pnpm' : ''));

@@ -2,18 +2,22 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root, run } from '../../testkit/run.mjs';
 import { setUpLibrary } from '../setup/build.mjs';
+import type { Project } from './project.ts';
 
 /** The working tree in the two forms that users install: a tarball and a git URL. */
 export class Sources {
-  /** @param {string} folder @param {string} tarball @param {string} gitUrl */
-  constructor(folder, tarball, gitUrl) {
+  unpacked;
+  tarball: string;
+  gitUrl: string;
+
+  constructor(folder: string, tarball: string, gitUrl: string) {
     this.unpacked = join(folder, 'package');
     this.tarball = tarball;
     this.gitUrl = gitUrl;
   }
 
-  /** @param {string} folder an empty folder for the tarball and the git repository */
-  static async make(folder) {
+  /** @param folder an empty folder for the tarball and the git repository */
+  static async make(folder: string) {
     await setUpLibrary();
     const name = await run('npm', ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder]);
     const tarball = join(folder, name.trim());
@@ -32,11 +36,10 @@ export class Sources {
   /**
    * Adds the package to a project, as the manual says.
    *
-   * @param {{ git?: boolean, pnpm?: string }} how `pnpm`: the pnpm version to use
-   * @param {import('./project.ts').Project} project
+   * @param how `pnpm`: the pnpm version to use
    * @throws unless the installed files match the tarball.
    */
-  async install({ git, pnpm }, project) {
+  async install({ git, pnpm }: { git?: boolean; pnpm?: string }, project: Project) {
     const source = git ? this.gitUrl : this.tarball;
     if (pnpm) {
       project.write('pnpm-workspace.yaml', { allowBuilds: { [`nestjs-redis-lock@${source}`]: true } });

@@ -2,18 +2,15 @@ import assert from 'node:assert';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { root } from '../../testkit/run.mjs';
+import type { Project } from './project.ts';
+import type { PlainRow } from './rows.ts';
 import { withRedis } from './running-app.ts';
+import type { Sources } from './sources.ts';
 
 const app = join(root, 'test/nest/without-locks');
 
-/**
- * Runs an app that takes no lock under OpenTelemetry and under Sentry. The module must add no span and no warning.
- *
- * @param {import('./rows.ts').PlainRow} row
- * @param {import('./project.ts').Project} project
- * @param {import('./sources.ts').Sources} sources
- */
-export async function tryTracing({ packages }, project, { tarball }) {
+/** Runs an app that takes no lock under OpenTelemetry and under Sentry. The module must add no span and no warning. */
+export async function tryTracing({ packages }: PlainRow, project: Project, { tarball }: Sources) {
   for (const name of await readdir(app)) {
     if (!name.endsWith('.spec.ts')) project.write(`src/${name}`, await readFile(join(app, name), 'utf8'));
   }
@@ -24,8 +21,7 @@ export async function tryTracing({ packages }, project, { tarball }) {
   await project.install(packages, tarball);
   await project.bin('tsc', []);
   await withRedis(async (url) => {
-    /** @param {string} tracer @param {'with' | 'without'} module @returns {Promise<{ spans: object }>} */
-    const trace = async (tracer, module) => {
+    const trace = async (tracer: string, module: 'with' | 'without'): Promise<{ spans: object }> => {
       await project.run('node', ['traced.cjs', tracer, module, 'seen.json'], { REDIS_URL: url });
       return JSON.parse(await readFile(join(project.folder, 'seen.json'), 'utf8'));
     };

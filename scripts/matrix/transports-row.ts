@@ -3,16 +3,13 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freePort } from '../../testkit/servers/free-port.ts';
 import { root } from '../../testkit/run.mjs';
+import type { Project } from './project.ts';
+import type { PlainRow } from './rows.ts';
 import { withRedis } from './running-app.ts';
+import type { Sources } from './sources.ts';
 
-/**
- * Calls handlers that take no lock on each transport. The module must change no reply and no log line.
- *
- * @param {import('./rows.ts').PlainRow} row
- * @param {import('./project.ts').Project} project
- * @param {import('./sources.ts').Sources} sources
- */
-export async function tryTransports({ packages }, project, { tarball }) {
+/** Calls handlers that take no lock on each transport. The module must change no reply and no log line. */
+export async function tryTransports({ packages }: PlainRow, project: Project, { tarball }: Sources) {
   for (const name of ['transports.ts', 'transport-handlers.ts'])
     project.write(name, await readFile(join(root, 'test/nest/without-locks', name), 'utf8'));
   project.write(
@@ -30,8 +27,7 @@ export async function tryTransports({ packages }, project, { tarball }) {
   const flags = ['--target', 'ES2023', '--module', 'nodenext', '--experimentalDecorators', '--noCheck'];
   await project.bin('tsc', [...flags, 'transports.ts']);
   await withRedis(async (url) => {
-    /** @param {'with' | 'without'} module @returns {Promise<Record<string, object>>} */
-    const see = async (module) => {
+    const see = async (module: 'with' | 'without'): Promise<Record<string, object>> => {
       await project.run(process.execPath, ['main.mjs', module, `${await freePort()}`, url]);
       return JSON.parse(await readFile(join(project.folder, 'seen.json'), 'utf8'));
     };

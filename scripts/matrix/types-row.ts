@@ -1,5 +1,7 @@
 import { readFile } from 'node:fs/promises';
-import { typesPackages } from './rows.ts';
+import type { Project } from './project.ts';
+import { typesPackages, type TypesRow } from './rows.ts';
+import type { Sources } from './sources.ts';
 
 /** It isn't in the consumer's file, because this repository checks that with Temporal. */
 const WITHOUT_TEMPORAL = `
@@ -7,14 +9,8 @@ const WITHOUT_TEMPORAL = `
 export type Day = Temporal.PlainDate;
 `;
 
-/**
- * Type-checks code that uses the package, and the package's own types with it.
- *
- * @param {import('./rows.ts').TypesRow} row
- * @param {import('./project.ts').Project} project
- * @param {import('./sources.ts').Sources} sources
- */
-export async function tryTypes({ typescript }, project, { tarball }) {
+/** Type-checks code that uses the package, and the package's own types with it. */
+export async function tryTypes({ typescript }: TypesRow, project: Project, { tarball }: Sources) {
   const consumer = (await readFile(new URL('types/consumer.ts', import.meta.url), 'utf8')) + WITHOUT_TEMPORAL;
   project.write('consumer.mts', consumer);
   project.write('consumer.cts', consumer);

@@ -29,8 +29,8 @@ const FRAMEWORK_SPECS = [
   'nest/idempotent/responses',
   'nest/schedule/.*processes',
   'schedule-zones',
-  'otel/(prometheus|queries)',
-  'transactions/(held-nesting|postgres|orms/)',
+  'monitoring/(prometheus|queries)',
+  'transactions/(held-nesting|postgres[.]|orms/)',
 ];
 
 // With this flag, Node keeps async contexts on its resources, where the library has to find them.
@@ -49,8 +49,7 @@ const STEPS = [
 ];
 
 const copy = await CheckoutCopy.make();
-const manifest = (/** @type {string} */ folder) =>
-  JSON.parse(readFileSync(join(copy.folder, folder, 'package.json'), 'utf8'));
+const manifest = (folder: string) => JSON.parse(readFileSync(join(copy.folder, folder, 'package.json'), 'utf8'));
 const pinned = { ...manifest('.').devDependencies, ...manifest('apps/flash-sale').dependencies };
 const peers = Object.keys(pinned).filter((name) => PEERS.test(name));
 const newest = peers.map((name) => `${name}@latest`);

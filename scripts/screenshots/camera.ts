@@ -2,9 +2,11 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import upng from '@pdf-lib/upng';
-import { chromium } from 'playwright-core';
+import { chromium, type Browser } from 'playwright-core';
+import type { Cleanup } from '../../testkit/cleanup.ts';
 import { root } from '../../testkit/run.mjs';
 import { findChromium } from '../../testkit/servers/index.ts';
+import type { Picture } from './pictures.ts';
 
 /** Screenshots that appear in the docs are also saved here. */
 const docs = join(root, 'docs/images');
@@ -19,14 +21,13 @@ export class Camera {
   #browser;
   #folder;
 
-  /** @param {import('playwright-core').Browser} browser @param {string} folder where the pictures go */
-  constructor(browser, folder) {
+  /** @param folder where the pictures go */
+  constructor(browser: Browser, folder: string) {
     this.#browser = browser;
     this.#folder = folder;
   }
 
-  /** @param {string} folder @param {import('../../testkit/cleanup.ts').Cleanup} cleanup */
-  static async open(folder, cleanup) {
+  static async open(folder: string, cleanup: Cleanup) {
     const executablePath = findChromium();
     if (!executablePath) throw new Error('There is no Chromium here: install it, or name a browser in CHROMIUM');
     const browser = await chromium.launch({ executablePath, args: ['--disable-gpu'] });
@@ -35,8 +36,7 @@ export class Camera {
     return new Camera(browser, folder);
   }
 
-  /** @param {import('./pictures.ts').Picture} picture @param {string} url */
-  async take({ name, view = '#/', options, before, click, chinese, inDocs }, url) {
+  async take({ name, view = '#/', options, before, click, chinese, inDocs }: Picture, url: string) {
     for (const locale of chinese ? ['en', 'zh'] : ['en']) {
       const file = locale === 'en' ? `${name}.png` : `${name}.${locale}.png`;
       const context = await this.#browser.newContext({ ...SCREEN, locale, ...options });
@@ -52,10 +52,10 @@ export class Camera {
   }
 }
 
-/** A palette of 256 colours cuts the size to about a third. @param {Buffer} png */
-function smallPng(png) {
-  /** @type {typeof upng} The package's types omit the `default` property of its CommonJS export. */
-  const UPNG = Reflect.get(upng, 'default');
+/** A palette of 256 colours cuts the size to about a third. */
+function smallPng(png: Buffer) {
+  /** The package's types omit the `default` property of its CommonJS export. */
+  const UPNG: typeof upng = Reflect.get(upng, 'default');
   const image = UPNG.decode(new Uint8Array(png).buffer);
   return Buffer.from(UPNG.encode(UPNG.toRGBA8(image), image.width, image.height, 256));
 }

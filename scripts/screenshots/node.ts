@@ -15,5 +15,5 @@ const shop = {
 const app = await NestFactory.create(shop, { logger: ['error'] });
 app.enableShutdownHooks();
 await app.listen(0, '127.0.0.1');
-await roles[/** @type {keyof typeof roles} */ (SHOP_ROLE)](app.get(LockService));
+await roles[SHOP_ROLE as keyof typeof roles](app.get(LockService));
 console.log(`Open ${await app.getUrl()}/locks`);

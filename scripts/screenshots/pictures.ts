@@ -1,23 +1,30 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { BrowserContextOptions, Page } from 'playwright-core';
+import type { Site } from './shop.ts';
 
-/**
- * @typedef {object} Picture
- * @property {string} name the file name, which gets a language suffix except for English
- * @property {import('./shop.ts').Site | 'sale'} [site]
- * @property {string} [view] the hash in the address
- * @property {import('playwright-core').BrowserContextOptions} [options]
- * @property {string} [click] the selector to click before the screenshot
- * @property {(page: import('playwright-core').Page) => Promise<void>} [before] runs before the click
- * @property {boolean} [chinese] whether to take a Chinese screenshot too
- * @property {boolean} [inDocs] whether a page of the documentation shows it
- */
+export interface Picture {
+  /** The file name, which gets a language suffix except for English. */
+  name: string;
+  site?: Site | 'sale';
+  /** The hash in the address. */
+  view?: string;
+  options?: BrowserContextOptions;
+  /** The selector to click before the screenshot. */
+  click?: string;
+  /** Runs before the click. */
+  before?: (page: Page) => Promise<void>;
+  /** Whether to take a Chinese screenshot too. */
+  chinese?: boolean;
+  /** Whether a page of the documentation shows it. */
+  inDocs?: boolean;
+}
 
 const PHONE = { viewport: { width: 390, height: 780 }, isMobile: true, hasTouch: true };
 const TALL = { viewport: { width: 1_120, height: 960 } };
 const STUCK = '#/lock/stock%3A4711';
 
-/** A sale in which a node dies. @type {Picture['before']} */
-const burst = async (page) => {
+/** A sale in which a node dies. */
+const burst: Picture['before'] = async (page) => {
   await page.getByRole('button', { name: 'Start the burst' }).click();
   await page
     .getByRole('figure', { name: 'Orders a second' })
@@ -28,8 +35,7 @@ const burst = async (page) => {
   await page.getByText('node-2 is back').waitFor();
 };
 
-/** @type {readonly Picture[]} */
-export const pictures = [
+export const pictures: readonly Picture[] = [
   { name: 'locks', chinese: true, inDocs: true },
   { name: 'locks-dark', options: { colorScheme: 'dark' }, chinese: true, inDocs: true },
   { name: 'lock', view: STUCK, click: 'button.danger', chinese: true, inDocs: true },

@@ -1,28 +1,21 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CronJob } from 'cron';
-
-/** @typedef {import('nestjs-redis-lock').LockService} Locks */
+import type { LockService as Locks } from 'nestjs-redis-lock';
 
 /** A key that one process holds forever while other callers wait for it. */
 const STUCK = 'stock:4711';
 /** How many callers on each web node wait for `STUCK`: about 50 across the three nodes. */
 const IN_VAIN = 17;
 
-/** @param {number} least @param {number} most */
-const between = (least, most) => least + Math.floor(Math.random() * (most - least + 1));
+const between = (least: number, most: number) => least + Math.floor(Math.random() * (most - least + 1));
 
-/** @param {number} least @param {number} most */
-const someTime = (least, most) => sleep(between(least, most));
+const someTime = (least: number, most: number) => sleep(between(least, most));
 
 /**
  * Starts callers that repeat `work` with random pauses. Some fail to acquire their lock, which the screenshots are
  * meant to show.
- *
- * @param {number} callers
- * @param {number} breakMs
- * @param {() => Promise<unknown>} work
  */
-function again(callers, breakMs, work) {
+function again(callers: number, breakMs: number, work: () => Promise<unknown>) {
   const loop = async () => {
     for (;;) {
       await someTime(breakMs / 2, 1.5 * breakMs);
@@ -32,8 +25,7 @@ function again(callers, breakMs, work) {
   for (let caller = 0; caller < callers; caller++) void loop();
 }
 
-/** @param {Locks} locks */
-async function web(locks) {
+async function web(locks: Locks) {
   const carrier = locks.semaphore('carrier:labels', { permits: 5 });
   const catalogue = locks.readWrite('catalogue');
   const wait = '2s';
@@ -44,8 +36,7 @@ async function web(locks) {
   again(IN_VAIN, 100, () => locks.run(STUCK, () => sleep(1), { wait: between(10, 60) * 1_000 }));
 }
 
-/** @param {Locks} locks */
-async function worker(locks) {
+async function worker(locks: Locks) {
   const catalogue = locks.readWrite('catalogue');
   again(1, 20_000, () => catalogue.write.run(() => someTime(500, 1_500), { wait: '10s' }));
   schedule(locks, 'send-invoices', '*/15 * * * * *', () => someTime(800, 2_500));
@@ -57,8 +48,7 @@ async function worker(locks) {
   });
 }
 
-/** @param {Locks} locks */
-async function stuck(locks) {
+async function stuck(locks: Locks) {
   await locks.acquire(STUCK);
   await locks.acquire('report:2026-11');
   await worker(locks);
@@ -66,10 +56,8 @@ async function stuck(locks) {
   await locks.pauseTask('send-newsletter', { until: '8h', by: 'ann' });
 }
 
-/** @param {Locks} locks @param {string} name @param {string} cronTime @param {() => Promise<void>} work */
-function schedule(locks, name, cronTime, work) {
-  /** @type {CronJob} */
-  const job = CronJob.from({
+function schedule(locks: Locks, name: string, cronTime: string, work: () => Promise<void>) {
+  const job: CronJob = CronJob.from({
     cronTime,
     timeZone: 'UTC',
     onTick: locks.guard(name, work, { job: () => job }),
@@ -78,8 +66,7 @@ function schedule(locks, name, cronTime, work) {
   });
 }
 
-/** @param {Locks} locks */
-async function crowd(locks) {
+async function crowd(locks: Locks) {
   await Promise.all(Array.from({ length: 1_000 }, (_, index) => locks.acquire(`order:${10_000 + index}:payment`)));
 }
 

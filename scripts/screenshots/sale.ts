@@ -1,3 +1,4 @@
+import type { Cleanup } from '../../testkit/cleanup.ts';
 import { Control } from '../demo/control.ts';
 import { newSale } from '../demo/sale.ts';
 import { startServers } from '../demo/servers.ts';
@@ -8,10 +9,9 @@ import { Nodes } from '../../testkit/sale/nodes.ts';
 /**
  * Starts the flash sale as the demo does.
  *
- * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
- * @returns {Promise<string>} the URL of the sale's page
+ * @returns the URL of the sale's page
  */
-export async function openSale(cleanup) {
+export async function openSale(cleanup: Cleanup): Promise<string> {
   const { redis, database: server, name } = await startServers(cleanup, console.error);
   const database = await createDatabase(server.url, name, cleanup);
   const control = new Control();

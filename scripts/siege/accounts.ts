@@ -1,33 +1,38 @@
-/**
- * @typedef {import('./durable-redis.ts').Loss} Loss
- * @typedef {import('./report.ts').Siege} Siege
- */
+import type { Loss } from './durable-redis.ts';
+import type { Siege } from './report.ts';
+import type { Sale } from './sales.ts';
 
-/**
- * @typedef {{ id: string, voucherId: number, userId: number, status: string, reason: string | null }} OrderRow in the
- *   database
- */
+/** In the database. */
+export interface OrderRow {
+  id: string;
+  voucherId: number;
+  userId: number;
+  status: string;
+  reason: string | null;
+}
 
-/**
- * The final state of a voucher.
- *
- * @typedef {object} Account
- * @property {import('./sales.ts').Sale} sale
- * @property {number} stock the stock left in the database
- * @property {readonly OrderRow[]} sold
- * @property {readonly OrderRow[]} refused
- * @property {number | undefined} gate the stock left at the gate, or undefined if the gate is closed
- */
+/** The final state of a voucher. */
+interface Account {
+  sale: Sale;
+  /** The stock left in the database. */
+  stock: number;
+  sold: readonly OrderRow[];
+  refused: readonly OrderRow[];
+  /** The stock left at the gate, or undefined if the gate is closed. */
+  gate: number | undefined;
+}
 
-/**
- * @param {Pick<Siege, 'sales' | 'vouchers' | 'orders' | 'gates'>} siege
- * @returns {Account[]} one per voucher
- */
-export function accountsOf({ sales, vouchers, orders, gates }) {
+/** @returns one per voucher */
+export function accountsOf({
+  sales,
+  vouchers,
+  orders,
+  gates,
+}: Pick<Siege, 'sales' | 'vouchers' | 'orders' | 'gates'>): Account[] {
   const stocks = new Map(vouchers.map(({ id, stock }) => [id, stock]));
   return sales.map((sale) => {
     const own = orders.filter(({ voucherId }) => voucherId === sale.voucherId);
-    const isRefused = (/** @type {OrderRow} */ { status }) => status === 'refused';
+    const isRefused = ({ status }: OrderRow) => status === 'refused';
     return {
       sale,
       stock: stocks.get(sale.voucherId) ?? NaN,
@@ -38,22 +43,18 @@ export function accountsOf({ sales, vouchers, orders, gates }) {
   });
 }
 
-/** @param {Account} account */
-export function oversold({ sale, sold }) {
+export function oversold({ sale, sold }: Account) {
   return sold.length > sale.stock ? [`voucher ${sale.voucherId}: ${sold.length} orders, ${sale.stock} in stock`] : [];
 }
 
-/** @param {Account} account */
-export function duplicates({ sale, sold }) {
-  /** @type {Map<number, string[]>} */
-  const orders = new Map();
+export function duplicates({ sale, sold }: Account) {
+  const orders = new Map<number, string[]>();
   for (const { userId, id } of sold) orders.set(userId, [...(orders.get(userId) ?? []), id]);
   const several = [...orders].filter(([, ids]) => ids.length > 1);
   return several.map(([userId, ids]) => `voucher ${sale.voucherId}, user ${userId}: ${ids.join(' and ')}`);
 }
 
-/** @param {Account} account */
-export function notAddingUp({ sale, sold, stock }) {
+export function notAddingUp({ sale, sold, stock }: Account) {
   if (stock + sold.length === sale.stock) return [];
   return [`voucher ${sale.voucherId}: ${stock} in stock + ${sold.length} orders, but there were ${sale.stock}`];
 }
@@ -61,17 +62,13 @@ export function notAddingUp({ sale, sold, stock }) {
 /**
  * Lists orders that were accepted and then refused, although no other user could have taken their stock: all users came
  * through the gate, and Redis lost no data.
- *
- * @param {Account} account
- * @param {readonly Loss[]} losses
  */
-export function brokenPromises({ sale, refused }, losses) {
+export function brokenPromises({ sale, refused }: Account, losses: readonly Loss[]) {
   if (sale.isMixed || losses.some(({ at }) => at >= sale.openedAt)) return [];
   return refused.map(({ id, reason }) => `${id}: ${reason}`);
 }
 
-/** @param {Account} account */
-export function disagreeing({ sale, stock, gate }) {
+export function disagreeing({ sale, stock, gate }: Account) {
   if (gate === stock) return [];
   return [`voucher ${sale.voucherId}: ${stock} in stock, and the gate has ${gate ?? 'not opened'}`];
 }
@@ -79,10 +76,13 @@ export function disagreeing({ sale, stock, gate }) {
 /**
  * Finds accepted orders that were neither persisted nor refused. They count as `forgotten` if Redis lost their data,
  * and as `lost` otherwise.
- *
- * @param {Pick<Siege, 'promises' | 'orders' | 'losses' | 'began'>} siege
  */
-export function missingOf({ promises, orders, losses, began }) {
+export function missingOf({
+  promises,
+  orders,
+  losses,
+  began,
+}: Pick<Siege, 'promises' | 'orders' | 'losses' | 'began'>) {
   const inDatabase = new Set(orders.map(({ id }) => id));
   const forgotten = forgottenOf(losses);
   const missing = new Map(promises.map((order) => [order.orderId, order]));
@@ -94,17 +94,12 @@ export function missingOf({ promises, orders, losses, began }) {
   return { lost: details, forgotten: missing.size - lost.length };
 }
 
-/** @param {readonly Loss[]} losses */
-function forgottenOf(losses) {
+function forgottenOf(losses: readonly Loss[]) {
   return new Set(losses.flatMap(({ orders }) => orders));
 }
 
-/**
- * Lists orders whose final status, as reported to the user, differs from the database.
- *
- * @param {Pick<Siege, 'told' | 'orders' | 'losses'>} siege
- */
-export function wrongNews({ told, orders, losses }) {
+/** Lists orders whose final status, as reported to the user, differs from the database. */
+export function wrongNews({ told, orders, losses }: Pick<Siege, 'told' | 'orders' | 'losses'>) {
   const statuses = new Map(orders.map(({ id, status }) => [id, status === 'refused' ? status : 'persisted']));
   const forgotten = forgottenOf(losses);
   return told.flatMap(({ orderId, status }) => {

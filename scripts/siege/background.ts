@@ -1,21 +1,17 @@
 /** Runs faults in the background. A target must recover from one fault before it gets the next. */
 export class Background {
-  /** @type {Map<unknown, Promise<void>>} */
-  #running = new Map();
+  #running = new Map<unknown, Promise<void>>();
 
-  /** @param {unknown} target */
-  isHit(target) {
+  isHit(target: unknown) {
     return this.#running.has(target);
   }
 
   /**
    * Returns when the fault has begun.
    *
-   * @param {unknown} target
-   * @param {() => Promise<void>} fault
    * @throws the error of the target's previous fault, if that failed
    */
-  async begin(target, fault) {
+  async begin(target: unknown, fault: () => Promise<void>) {
     await this.#running.get(target);
     const running = fault().then(() => void this.#running.delete(target));
     running.catch(() => {}); // callers that await `running` still get the error

@@ -1,19 +1,23 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Clicks, pathOf } from '../../testkit/sale/clicks.ts';
+import type { Sale, Sales } from './sales.ts';
 
-/**
- * An order that the app confirmed to a user, either on accepting it or later, on refusing another click.
- *
- * @typedef {object} Promised
- * @property {string} orderId
- * @property {number} voucherId
- * @property {number} userId
- * @property {'queued' | 'locked'} route
- * @property {boolean} isNew
- * @property {number} askedAt from `performance.now()`
- */
+/** An order that the app confirmed to a user, either on accepting it or later, on refusing another click. */
+export interface Promised {
+  orderId: string;
+  voucherId: number;
+  userId: number;
+  route: 'queued' | 'locked';
+  isNew: boolean;
+  /** From `performance.now()`. */
+  askedAt: number;
+}
 
-/** The final status of an order, as reported to its user. @typedef {{ orderId: string, status: string }} Told */
+/** The final status of an order, as reported to its user. */
+export interface Told {
+  orderId: string;
+  status: string;
+}
 
 /** The number of concurrent users. */
 const USERS = 100;
@@ -25,14 +29,12 @@ const EXPECTED = [202, 400, 503];
 
 /** The users of a sale. They click repeatedly and retry after errors, and some track their order. */
 export class Crowd {
-  /** @type {Promised[]} */
-  promises = [];
-  /** @type {Told[]} */
-  told = [];
-  /** Responses with an unexpected status code. @type {string[]} */
-  surprises = [];
-  /** Every 5xx, by either route. @type {string[]} */
-  serverErrors = [];
+  promises: Promised[] = [];
+  told: Told[] = [];
+  /** Responses with an unexpected status code. */
+  surprises: string[] = [];
+  /** Every 5xx, by either route. */
+  serverErrors: string[] = [];
 
   #clicks;
   #urls;
@@ -43,12 +45,10 @@ export class Crowd {
   #gone;
 
   /**
-   * @param {readonly string[]} urls of the nodes
-   * @param {import('./sales.ts').Sales} sales
-   * @param {() => number} random
-   * @param {number} [patienceMs] how long a user waits for the response to a click
+   * @param urls of the nodes
+   * @param patienceMs how long a user waits for the response to a click
    */
-  constructor(urls, sales, random, patienceMs = PATIENCE_MS) {
+  constructor(urls: readonly string[], sales: Sales, random: () => number, patienceMs: number = PATIENCE_MS) {
     this.#clicks = new Clicks(USERS, patienceMs);
     this.#urls = urls;
     this.#sales = sales;
@@ -60,9 +60,9 @@ export class Crowd {
   /**
    * Waits until a user gets an order ID, for a new order or an existing one.
    *
-   * @param {number} withinMs the longest time to wait
+   * @param withinMs the longest time to wait
    */
-  async goesOn(withinMs) {
+  async goesOn(withinMs: number) {
     const { length } = this.promises;
     for (const deadline = performance.now() + withinMs; performance.now() < deadline; await sleep(10)) {
       if (this.promises.length > length) return;
@@ -87,11 +87,9 @@ export class Crowd {
   /**
    * Retries the purchase until a response is final.
    *
-   * @param {import('./sales.ts').Sale} sale
-   * @param {number} userId
-   * @returns {Promise<string | undefined>} the order ID, if the order was queued
+   * @returns the order ID, if the order was queued
    */
-  async #buy({ voucherId, isMixed }, userId) {
+  async #buy({ voucherId, isMixed }: Sale, userId: number): Promise<string | undefined> {
     const clicks = 1 + Math.floor(this.#random() * MAX_CLICKS);
     while (!this.#isOver) {
       const first = this.#anyNode();
@@ -108,27 +106,19 @@ export class Crowd {
     return undefined;
   }
 
-  /**
-   * @param {number} node
-   * @param {'queued' | 'locked'} route
-   * @param {number} voucherId
-   * @param {number} userId
-   */
-  async #click(node, route, voucherId, userId) {
+  async #click(node: number, route: 'queued' | 'locked', voucherId: number, userId: number) {
     const askedAt = performance.now();
     const answer = await this.#answerOf(`${this.#urlOf(node)}${pathOf(route, voucherId)}`, userId);
     if (!answer) return undefined;
     const { status, text } = answer;
     if (status >= 500) this.serverErrors.push(`${status} ${text}`);
     if (route === 'queued' && !EXPECTED.includes(status)) this.surprises.push(`${status} ${text}`);
-    /** @type {string | undefined} */
-    const orderId = status < 500 ? JSON.parse(text).orderId : undefined;
+    const orderId: string | undefined = status < 500 ? JSON.parse(text).orderId : undefined;
     if (orderId) this.promises.push({ orderId, voucherId, userId, route, isNew: status < 300, askedAt });
     return { isFinal: [201, 202, 400].includes(status), orderId: route === 'queued' ? orderId : undefined };
   }
 
-  /** @param {string} url @param {number} userId */
-  async #answerOf(url, userId) {
+  async #answerOf(url: string, userId: number) {
     try {
       return await this.#clicks.click(url, userId);
     } catch {
@@ -136,12 +126,8 @@ export class Crowd {
     }
   }
 
-  /**
-   * Polls an order until its status is final. Some requests use the event stream, which stays open until then.
-   *
-   * @param {string} orderId
-   */
-  async #follow(orderId) {
+  /** Polls an order until its status is final. Some requests use the event stream, which stays open until then. */
+  async #follow(orderId: string) {
     while (!this.#isOver) {
       const path = `/voucher-order/${orderId}${this.#random() < 0.5 ? '' : '/events'}`;
       const answer = await textOf(`${this.#urlOf(this.#anyNode())}${path}`);
@@ -159,14 +145,12 @@ export class Crowd {
     return Math.floor(this.#random() * this.#urls.length);
   }
 
-  /** @param {number} node */
-  #urlOf(node) {
-    return /** @type {string} */ (this.#urls[node % this.#urls.length]);
+  #urlOf(node: number) {
+    return this.#urls[node % this.#urls.length] as string;
   }
 }
 
-/** @param {string} url */
-async function textOf(url) {
+async function textOf(url: string) {
   try {
     const response = await fetch(url, { signal: AbortSignal.timeout(PATIENCE_MS) });
     return { status: response.status, text: await response.text() };

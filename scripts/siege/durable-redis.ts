@@ -1,7 +1,9 @@
 import { rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { startRedis } from '../../testkit/servers/index.ts';
+import type { RedisServer } from '../../testkit/servers/redis-server.ts';
 import { ask } from '../../testkit/topologies/ask.ts';
+import type { Fsync } from './options.ts';
 
 const FOLDER = 'appendonlydir';
 const FILE = join(FOLDER, 'appendonly.aof.1.incr.aof');
@@ -12,34 +14,31 @@ const UNSYNCED_MS = 1_000;
 /** The longest time needed to read the reservations and kill the server, in ms. */
 const LAST_WORDS_MS = 5_000;
 
-/**
- * A loss of data in Redis.
- *
- * @typedef {object} Loss
- * @property {number} at from `performance.now()`
- * @property {readonly string[]} orders the lost orders: accepted, but not yet persisted or refused
- */
+/** A loss of data in Redis. */
+export interface Loss {
+  /** From `performance.now()`. */
+  at: number;
+  /** The lost orders: accepted, but not yet persisted or refused. */
+  orders: readonly string[];
+}
 
 /** A Redis server that persists to disk, with methods that make it lose data. */
 export class DurableRedis {
-  /** @type {Loss[]} */
-  losses = [];
-  /** Samples of the append-only file's size, newest last. @type {{ at: number, size: number }[]} */
-  #sizes = [];
+  losses: Loss[] = [];
+  server: RedisServer;
+  /** Samples of the append-only file's size, newest last. */
+  #sizes: { at: number; size: number }[] = [];
   #measuring = setInterval(() => this.#measure(), 50);
   #reservations;
 
-  /**
-   * @param {import('../../testkit/servers/redis-server.ts').RedisServer} server
-   * @param {string} reservations the key that stores the pending reservations
-   */
-  constructor(server, reservations) {
+  /** @param reservations the key that stores the pending reservations */
+  constructor(server: RedisServer, reservations: string) {
     this.server = server;
     this.#reservations = reservations;
   }
 
-  /** @param {import('./options.ts').Fsync} fsync @param {string} reservations see the constructor */
-  static async start(fsync, reservations) {
+  /** @param reservations see the constructor */
+  static async start(fsync: Fsync, reservations: string) {
     // Disable rewrites, so that there is only one append-only file to truncate.
     const args = ['--appendonly', 'yes', '--appendfsync', fsync, '--auto-aof-rewrite-percentage', '0'];
     return new DurableRedis(await startRedis({ args }), reservations);
@@ -83,7 +82,7 @@ export class DurableRedis {
   }
 
   async #reserved() {
-    return /** @type {string[]} */ (await ask(this.server, 'ZRANGE', this.#reservations, 0, -1));
+    return (await ask(this.server, 'ZRANGE', this.#reservations, 0, -1)) as string[];
   }
 
   #measure() {

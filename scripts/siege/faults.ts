@@ -1,10 +1,12 @@
+import type { Fault } from '../../testkit/campaign/inject.ts';
+import type { Network } from '../../testkit/network/network.ts';
+import type { MariadbServer } from '../../testkit/servers/mariadb-server.ts';
 import { Background } from './background.ts';
-
-/**
- * @typedef {import('../../testkit/campaign/inject.ts').Fault} Fault
- * @typedef {import('../../testkit/network/network.ts').Network} Network
- * @typedef {import('./fleet.ts').Member} Member
- */
+import type { Crowd } from './crowd.ts';
+import type { DurableRedis } from './durable-redis.ts';
+import type { Fleet, Member } from './fleet.ts';
+import type { Fsync } from './options.ts';
+import type { SaleAdmin } from './sale-admin.ts';
 
 const MAX_DOWN_MS = 2_000;
 const MAX_CUT_MS = 2_000;
@@ -16,51 +18,48 @@ const MAX_PAUSE_MS = 34_000;
 /** How many orders are repeated at a time. */
 const REPEATED = 10;
 
-/**
- * Returns the siege's faults, and a function that waits until all running faults are over.
- *
- * @param {object} place
- * @param {import('./fleet.ts').Fleet} place.fleet
- * @param {import('./durable-redis.ts').DurableRedis} place.redis
- * @param {import('../../testkit/servers/mariadb-server.ts').MariadbServer} place.mariadb
- * @param {import('./sale-admin.ts').SaleAdmin} place.saleAdmin
- * @param {import('./crowd.ts').Crowd} place.crowd
- * @param {{ fsync: import('./options.ts').Fsync, ms: number }} options
- * @returns {{ faults: Record<string, Fault>, passed: () => Promise<void> }}
- */
-export function faultsOf({ fleet, redis, mariadb, saleAdmin, crowd }, { fsync, ms }) {
+/** Returns the siege's faults, and a function that waits until all running faults are over. */
+export function faultsOf(
+  {
+    fleet,
+    redis,
+    mariadb,
+    saleAdmin,
+    crowd,
+  }: { fleet: Fleet; redis: DurableRedis; mariadb: MariadbServer; saleAdmin: SaleAdmin; crowd: Crowd },
+  { fsync, ms }: { fsync: Fsync; ms: number },
+): { faults: Record<string, Fault>; passed: () => Promise<void> } {
   const background = new Background();
 
   /** Picks a healthy node, but never the last one: with no node up, there is no sale to test. */
-  const nodeBy = async (/** @type {number} */ pick) => {
+  const nodeBy = async (pick: number) => {
     for (;;) {
       const well = fleet.members.filter((member) => !background.isHit(member));
-      if (well.length > 1) return /** @type {Member} */ (well[Math.floor(pick * well.length)]);
+      if (well.length > 1) return well[Math.floor(pick * well.length)] as Member;
       await background.one();
     }
   };
 
-  /** @param {(member: Member, share: number) => Promise<void>} fault @returns {Fault} */
-  const ofNode = (fault) => async (pick, share) => {
-    const member = await nodeBy(pick);
-    await background.begin(member, () => fault(member, share));
-  };
+  const ofNode =
+    (fault: (member: Member, share: number) => Promise<void>): Fault =>
+    async (pick, share) => {
+      const member = await nodeBy(pick);
+      await background.begin(member, () => fault(member, share));
+    };
 
-  /**
-   * Applies a fault to the network of one node, or of all nodes.
-   *
-   * @param {keyof Member['networks']} server
-   * @param {(network: Network, share: number) => Promise<void>} fault
-   * @returns {Fault}
-   */
-  const ofNetwork = (server, fault) => async (pick, share) => {
-    const networks = fleet.members.map((member) => member.networks[server]);
-    const one = networks[Math.floor(pick * (networks.length + 1))];
-    for (const network of one ? [one] : networks) await background.begin(network, () => fault(network, share));
-  };
+  /** Applies a fault to the network of one node, or of all nodes. */
+  const ofNetwork =
+    (server: keyof Member['networks'], fault: (network: Network, share: number) => Promise<void>): Fault =>
+    async (pick, share) => {
+      const networks = fleet.members.map((member) => member.networks[server]);
+      const one = networks[Math.floor(pick * (networks.length + 1))];
+      for (const network of one ? [one] : networks) await background.begin(network, () => fault(network, share));
+    };
 
-  /** @param {() => Promise<void>} fault @returns {Fault} */
-  const ofRedis = (fault) => () => background.begin(redis, fault);
+  const ofRedis =
+    (fault: () => Promise<void>): Fault =>
+    () =>
+      background.begin(redis, fault);
 
   /** Recent orders accepted since Redis last lost data. The job of a lost order can't run again. */
   const someOrders = () => {
@@ -70,12 +69,9 @@ export function faultsOf({ fleet, redis, mariadb, saleAdmin, crowd }, { fsync, m
       .slice(-REPEATED);
   };
 
-  /** @param {Network} network @param {number} share */
-  const cut = (network, share) => network.cut(share * MAX_CUT_MS);
-  /** @param {Network} network @param {number} share */
-  const hang = (network, share) => network.hang(share * MAX_CUT_MS);
-  /** @param {Network} network @param {number} share */
-  const slowDown = (network, share) => network.slowDown(share * MAX_DELAY_MS, MAX_CUT_MS);
+  const cut = (network: Network, share: number) => network.cut(share * MAX_CUT_MS);
+  const hang = (network: Network, share: number) => network.hang(share * MAX_CUT_MS);
+  const slowDown = (network: Network, share: number) => network.slowDown(share * MAX_DELAY_MS, MAX_CUT_MS);
 
   return {
     faults: {

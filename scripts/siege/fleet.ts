@@ -1,35 +1,35 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Cleanup } from '../../testkit/cleanup.ts';
 import { Network } from '../../testkit/network/network.ts';
-import { startNode } from '../../testkit/sale/node.ts';
+import { startNode, type SaleNode } from '../../testkit/sale/node.ts';
+import type { ServerProcess } from '../../testkit/servers/server-process.ts';
 
 /** How many times to try starting a node. Startup fails while a server is down, and any platform would retry. */
 const STARTS = 5;
 
-/** @typedef {import('../../testkit/servers/server-process.ts').ServerProcess} ServerProcess */
-
-/**
- * A node and its own network links to the servers.
- *
- * @typedef {{ node: import('../../testkit/sale/node.ts').SaleNode, networks: { redis: Network, mariadb: Network } }} Member
- */
+/** A node and its own network links to the servers. */
+export interface Member {
+  node: SaleNode;
+  networks: { redis: Network; mariadb: Network };
+}
 
 /** The app's nodes. Each has its own network, so one node can be cut off from a server that the others still reach. */
 export class Fleet {
-  /** The output of each node that exited unexpectedly. @type {string[]} */
-  crashes = [];
+  /** The output of each node that exited unexpectedly. */
+  crashes: string[] = [];
+  members: Member[];
 
-  /** @param {Member[]} members */
-  constructor(members) {
+  constructor(members: Member[]) {
     this.members = members;
   }
 
-  /**
-   * @param {number} count
-   * @param {{ redis: ServerProcess, mariadb: ServerProcess, database: { url: string } }} servers
-   * @param {NodeJS.ProcessEnv} env added to this process's environment
-   * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
-   */
-  static async start(count, { redis, mariadb, database }, env, cleanup) {
+  /** @param env added to this process's environment */
+  static async start(
+    count: number,
+    { redis, mariadb, database }: { redis: ServerProcess; mariadb: ServerProcess; database: { url: string } },
+    env: NodeJS.ProcessEnv,
+    cleanup: Cleanup,
+  ) {
     const starting = Array.from({ length: count }, async (_, index) => {
       const networks = { redis: await Network.to(redis.port), mariadb: await Network.to(mariadb.port) };
       cleanup.add(() => Object.values(networks).forEach((network) => network.close()));
@@ -55,13 +55,8 @@ export class Fleet {
     return this.nodes.map(({ url }) => url);
   }
 
-  /**
-   * Kills a node, and starts it again after a while.
-   *
-   * @param {Member} member
-   * @param {number} ms
-   */
-  async kill({ node }, ms) {
+  /** Kills a node, and starts it again after a while. */
+  async kill({ node }: Member, ms: number) {
     this.#see(node);
     await node.kill();
     await sleep(ms);
@@ -71,11 +66,10 @@ export class Fleet {
   /**
    * Shuts a node down as a deployment does, and starts it again.
    *
-   * @param {Member} member
-   * @param {number} [graceMs] between SIGTERM and SIGKILL
-   * @returns {Promise<string | undefined>} how the old process ended
+   * @param graceMs between SIGTERM and SIGKILL
+   * @returns how the old process ended
    */
-  async replace({ node }, graceMs) {
+  async replace({ node }: Member, graceMs?: number): Promise<string | undefined> {
     this.#see(node);
     await node.end(graceMs);
     const { ending } = node;
@@ -83,13 +77,8 @@ export class Fleet {
     return ending;
   }
 
-  /**
-   * Pauses a node's process, then resumes it.
-   *
-   * @param {Member} member
-   * @param {number} ms
-   */
-  async pause({ node }, ms) {
+  /** Pauses a node's process, then resumes it. */
+  async pause({ node }: Member, ms: number) {
     this.#see(node);
     node.pause();
     await sleep(ms);
@@ -102,14 +91,13 @@ export class Fleet {
     await Promise.all(this.members.map(({ node }) => node.stop()));
   }
 
-  /** @param {import('../../testkit/sale/node.ts').SaleNode} node expected to be running */
-  #see(node) {
+  /** @param node expected to be running */
+  #see(node: SaleNode) {
     if (node.pid === undefined) this.crashes.push(`${node.name} has ended by itself:\n${node.output}`);
   }
 }
 
-/** @param {import('../../testkit/sale/node.ts').SaleNode} node */
-async function startAgain(node) {
+async function startAgain(node: SaleNode) {
   for (let attempt = 1; ; attempt++) {
     try {
       await node.start();

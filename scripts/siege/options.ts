@@ -1,23 +1,21 @@
 import { oneOf, readCampaign, UsageError } from '../../testkit/campaign/options.ts';
 
 /** How often Redis writes to the disk: after each command, or once a second. */
-const FSYNCS = /** @type {const} */ (['always', 'everysec']);
+const FSYNCS = ['always', 'everysec'] as const;
 
 /** The parts of the app that `--break` can disable, to check that the siege detects the damage. */
-const PARTS = /** @type {const} */ (['reconciler', 'index', 'gate', 'shutdown']);
+const PARTS = ['reconciler', 'index', 'gate', 'shutdown'] as const;
 
-/** @typedef {typeof FSYNCS[number]} Fsync */
-/** @typedef {typeof PARTS[number]} Part */
+export type Fsync = (typeof FSYNCS)[number];
 
 export const USAGE = `npm run siege -- [--minutes 1] [--seed 1234] [--restarts 24] [--fsync ${FSYNCS.join('|')}] [--break ${PARTS.join('|')}] [--json]`;
 
 /**
  * Parses the command line.
  *
- * @param {string[]} args
  * @throws UsageError
  */
-export function readOptions(args) {
+export function readOptions(args: string[]) {
   const options = readCampaign(args, { fsync: { default: 'always' }, break: {}, restarts: {} });
   const part = options.break === undefined ? undefined : oneOf('break', options.break, PARTS);
   if (options.restarts !== undefined && !/^[1-9]\d{0,3}$/.test(options.restarts)) {

@@ -1,4 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { SaleNode } from '../../testkit/sale/node.ts';
+import type { Siege } from './report.ts';
+import type { SaleAdmin } from './sale-admin.ts';
+import type { Sale } from './sales.ts';
 
 /** How long the sale must stay idle, in ms. A resumed node still processes requests from users who have left. */
 const QUIET_MS = 2_000;
@@ -7,14 +11,12 @@ const QUIET_MS = 2_000;
  * Waits until no work is pending and all gates agree with the database. That can take until the leases of killed nodes
  * expire, and may never happen.
  *
- * @param {object} where
- * @param {readonly import('../../testkit/sale/node.ts').SaleNode[]} where.nodes
- * @param {readonly import('./sales.ts').Sale[]} where.sales
- * @param {import('./sale-admin.ts').SaleAdmin} where.saleAdmin
- * @param {number} withinMs
- * @returns {Promise<Pick<import('./report.ts').Siege, 'unfinished' | 'gates'>>} the pending work and each gate's stock
+ * @returns the pending work and each gate's stock
  */
-export async function untilQuiet({ nodes, sales, saleAdmin }, withinMs) {
+export async function untilQuiet(
+  { nodes, sales, saleAdmin }: { nodes: readonly SaleNode[]; sales: readonly Sale[]; saleAdmin: SaleAdmin },
+  withinMs: number,
+): Promise<Pick<Siege, 'unfinished' | 'gates'>> {
   const deadline = performance.now() + withinMs;
   let quietSince = Infinity;
   for (;;) {
@@ -23,8 +25,7 @@ export async function untilQuiet({ nodes, sales, saleAdmin }, withinMs) {
     const books = await Promise.allSettled(
       sales.map(async ({ voucherId }, index) => nodes[index % nodes.length]?.books(voucherId)),
     );
-    /** @type {Map<number, number | undefined>} */
-    const gates = new Map();
+    const gates = new Map<number, number | undefined>();
     let isQuiet = unfinished.length === 0;
     for (const [index, sale] of sales.entries()) {
       const answer = books[index];

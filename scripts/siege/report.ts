@@ -1,4 +1,4 @@
-import { faultsInjected, zero } from '../../testkit/campaign/figures.ts';
+import { faultsInjected, zero, type Figure } from '../../testkit/campaign/figures.ts';
 import {
   accountsOf,
   brokenPromises,
@@ -8,66 +8,70 @@ import {
   notAddingUp,
   oversold,
   wrongNews,
+  type OrderRow,
 } from './accounts.ts';
+import type { Promised, Told } from './crowd.ts';
+import type { Loss } from './durable-redis.ts';
+import type { Rollout } from './rolling.ts';
+import type { Sale } from './sales.ts';
 
-/** @typedef {import('../../testkit/campaign/figures.ts').Figure} Figure */
-
-/**
- * The results of a siege.
- *
- * @typedef {object} Siege
- * @property {number} began from `performance.now()`
- * @property {readonly import('./sales.ts').Sale[]} sales
- * @property {readonly import('./crowd.ts').Promised[]} promises
- * @property {readonly import('./crowd.ts').Told[]} told
- * @property {readonly string[]} surprises responses with an unexpected status code
- * @property {readonly string[]} serverErrors every 5xx, with its body
- * @property {import('./rolling.ts').Rollout} [rollout] if rolling restarts were the only faults
- * @property {readonly { id: number, stock: number }[]} vouchers
- * @property {readonly import('./accounts.ts').OrderRow[]} orders
- * @property {ReadonlyMap<number, number | undefined>} gates the stock left at each voucher's gate, or undefined if the
- *   gate is closed
- * @property {readonly import('./durable-redis.ts').Loss[]} losses
- * @property {readonly string[]} unfinished reservations and jobs
- * @property {readonly string[]} locks
- * @property {readonly string[]} crashes nodes that exited unexpectedly
- * @property {Record<string, number>} faults the number injected of each kind
- * @property {number} ms how long faults were injected
- * @property {number} asked the requested duration, in ms
- */
+/** The results of a siege. */
+export interface Siege {
+  /** From `performance.now()`. */
+  began: number;
+  sales: readonly Sale[];
+  promises: readonly Promised[];
+  told: readonly Told[];
+  /** Responses with an unexpected status code. */
+  surprises: readonly string[];
+  /** Every 5xx, with its body. */
+  serverErrors: readonly string[];
+  /** If rolling restarts were the only faults. */
+  rollout?: Rollout;
+  vouchers: readonly { id: number; stock: number }[];
+  orders: readonly OrderRow[];
+  /** The stock left at each voucher's gate, or undefined if the gate is closed. */
+  gates: ReadonlyMap<number, number | undefined>;
+  losses: readonly Loss[];
+  /** Reservations and jobs. */
+  unfinished: readonly string[];
+  locks: readonly string[];
+  /** Nodes that exited unexpectedly. */
+  crashes: readonly string[];
+  /** The number injected of each kind. */
+  faults: Record<string, number>;
+  /** How long faults were injected. */
+  ms: number;
+  /** The requested duration, in ms. */
+  asked: number;
+}
 
 /**
  * The minimum number of faults: 40 a minute.
  *
- * @param {number} ms the requested duration
+ * @param ms the requested duration
  */
-export function leastFaults(ms) {
+export function leastFaults(ms: number) {
   return Math.floor(ms / 1_500);
 }
 
 /**
  * The minimum number of accepted orders for a meaningful run: 10 a second, capped at 300.
  *
- * @param {number} ms the requested duration
+ * @param ms the requested duration
  */
-export function leastOrders(ms) {
+export function leastOrders(ms: number) {
   return Math.min(300, Math.floor(ms / 100));
 }
 
-/** @param {readonly import('./crowd.ts').Promised[]} promises */
-export function acceptedOf(promises) {
+export function acceptedOf(promises: readonly Promised[]) {
   return new Set(promises.flatMap(({ orderId, route }) => (route === 'queued' ? [orderId] : []))).size;
 }
 
 /** Matches the response to a request rejected before any work began: by Fastify at shutdown, or by a closed gate. */
 const TURNED_AWAY = /^503 .*"message":"(Service Unavailable|The sale is not open, please try again)"/;
 
-/**
- * @param {import('./rolling.ts').Rollout} rollout
- * @param {readonly string[]} serverErrors
- * @returns {Figure[]}
- */
-function rolloutFigures({ failedJobs, forcedExits }, serverErrors) {
+function rolloutFigures({ failedJobs, forcedExits }: Rollout, serverErrors: readonly string[]): Figure[] {
   const failedRequests = serverErrors.filter((answer) => !TURNED_AWAY.test(answer));
   return [
     zero('jobs that failed', failedJobs),
@@ -76,13 +80,8 @@ function rolloutFigures({ failedJobs, forcedExits }, serverErrors) {
   ];
 }
 
-/**
- * The figures of a siege.
- *
- * @param {Siege} siege
- * @returns {Figure[]}
- */
-export function figuresOf(siege) {
+/** The figures of a siege. */
+export function figuresOf(siege: Siege): Figure[] {
   const { promises, losses, faults, asked, rollout } = siege;
   const accounts = accountsOf(siege);
   const accepted = acceptedOf(promises);

@@ -1,11 +1,14 @@
 import { inject } from '../../testkit/campaign/inject.ts';
 import { randomOf } from '../../testkit/campaign/plan.ts';
+import type { Cleanup } from '../../testkit/cleanup.ts';
+import type { Database } from '../../testkit/sale/database.ts';
 import { until } from '../../testkit/until.ts';
 import { Crowd } from './crowd.ts';
 import { faultsOf } from './faults.ts';
+import type { readOptions } from './options.ts';
 import { buildPlace } from './place.ts';
 import { untilQuiet } from './quiet.ts';
-import { acceptedOf, leastFaults, leastOrders } from './report.ts';
+import { acceptedOf, leastFaults, leastOrders, type Siege } from './report.ts';
 import { rollingRestarts } from './rolling.ts';
 import { Sales } from './sales.ts';
 
@@ -20,30 +23,32 @@ const GOES_ON_WITHIN_MS = 2_000;
 /** The users' timeout during rolling restarts, in ms. A user who gave up early would miss a 5xx. */
 const ROLLING_PATIENCE_MS = 30_000;
 
-/** The time limit for a run that a slow machine extends to reach enough orders and faults. @param {number} ms */
-const longest = (ms) => Math.max(4 * ms, 90_000);
+/** The time limit for a run that a slow machine extends to reach enough orders and faults. */
+const longest = (ms: number) => Math.max(4 * ms, 90_000);
 
 /** How long accepted orders may take to become final, in ms. The reconciler treats one as overdue after 30 s. */
 const SETTLES_WITHIN_MS = 90_000;
 
-/**
- * Sells vouchers while injecting faults into everything the sale depends on, then collects the final state.
- *
- * @param {Pick<ReturnType<typeof import('./options.ts').readOptions>, 'ms' | 'seed' | 'fsync' | 'break' | 'restarts'>} options
- * @param {import('../../testkit/cleanup.ts').Cleanup} cleanup
- * @param {object} [more]
- * @param {(line: string) => void} [more.said]
- * @param {number} [more.nodes]
- * @param {readonly string[]} [more.only] injects only these kinds of fault
- * @param {number} [more.settlesWithinMs]
- * @param {boolean} [more.mixed] whether some users take the locked route
- * @returns {Promise<import('./report.ts').Siege>}
- */
+/** Sells vouchers while injecting faults into everything the sale depends on, then collects the final state. */
 export async function run(
-  options,
-  cleanup,
-  { said = () => undefined, nodes = NODES, only, settlesWithinMs = SETTLES_WITHIN_MS, mixed = true } = {},
-) {
+  options: Pick<ReturnType<typeof readOptions>, 'ms' | 'seed' | 'fsync' | 'break' | 'restarts'>,
+  cleanup: Cleanup,
+  {
+    said = () => undefined,
+    nodes = NODES,
+    only,
+    settlesWithinMs = SETTLES_WITHIN_MS,
+    mixed = true,
+  }: {
+    said?: (line: string) => void;
+    nodes?: number;
+    /** Injects only these kinds of fault. */
+    only?: readonly string[];
+    settlesWithinMs?: number;
+    /** Whether some users take the locked route. */
+    mixed?: boolean;
+  } = {},
+): Promise<Siege> {
   const { ms, seed, restarts } = options;
   const place = await buildPlace(options, nodes, cleanup);
   const { redis, database, fleet, saleAdmin } = place;
@@ -89,13 +94,8 @@ export async function run(
   };
 }
 
-/**
- * Puts a voucher on sale, retrying until the database is up.
- *
- * @param {import('../../testkit/sale/database.ts').Database} database
- * @param {number} stock
- */
-async function newVoucher(database, stock) {
+/** Puts a voucher on sale, retrying until the database is up. */
+async function newVoucher(database: Database, stock: number) {
   let id = 0;
   await until('the database takes a new voucher', async () => (id = await database.newVoucher(stock)) > 0);
   return id;

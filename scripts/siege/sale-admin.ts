@@ -1,7 +1,6 @@
-import { Queue } from 'bullmq';
+import { Queue, type JobsOptions } from 'bullmq';
 import { Redis } from 'ioredis';
-
-/** @typedef {import('./crowd.ts').Promised} Promised */
+import type { Promised } from './crowd.ts';
 
 /** The library's default lease. No lock in the app has a longer one. */
 const LONGEST_LEASE_MS = 30_000;
@@ -15,12 +14,8 @@ export class SaleAdmin {
   #prefix;
   #repeated = 0;
 
-  /**
-   * @param {string} redisUrl
-   * @param {string} prefix of the app
-   * @param {import('bullmq').JobsOptions} defaultJobOptions
-   */
-  constructor(redisUrl, prefix, defaultJobOptions) {
+  /** @param prefix of the app */
+  constructor(redisUrl: string, prefix: string, defaultJobOptions: JobsOptions) {
     this.#prefix = prefix;
     this.#redis = new Redis(redisUrl, { retryStrategy: () => 100 });
     this.#redis.on('error', () => {}); // expected while Redis restarts
@@ -28,18 +23,13 @@ export class SaleAdmin {
     this.#queue.on('error', () => {});
   }
 
-  /** @param {string} redisUrl @param {string} prefix */
-  static async open(redisUrl, prefix) {
+  static async open(redisUrl: string, prefix: string) {
     const { defaultJobOptions } = await import(new URL('queued/orders.queue.js', app).href);
     return new SaleAdmin(redisUrl, prefix, defaultJobOptions);
   }
 
-  /**
-   * Queues a duplicate job for each order. The original job may still be running.
-   *
-   * @param {readonly Promised[]} orders
-   */
-  async runAgain(orders) {
+  /** Queues a duplicate job for each order. The original job may still be running. */
+  async runAgain(orders: readonly Promised[]) {
     const jobs = orders.map(({ orderId: id, voucherId, userId }) => ({
       name: 'persist',
       data: { id, voucherId, userId },
@@ -48,12 +38,8 @@ export class SaleAdmin {
     if (jobs.length > 0) await this.#queue.addBulk(jobs);
   }
 
-  /**
-   * Puts the reservations into the outbox, as if the relay had crashed before it could take them out.
-   *
-   * @param {readonly Promised[]} orders
-   */
-  async moveAgain(orders) {
+  /** Puts the reservations into the outbox, as if the relay had crashed before it could take them out. */
+  async moveAgain(orders: readonly Promised[]) {
     const members = orders.flatMap(({ orderId }) => [0, orderId]);
     if (members.length > 0) await this.#redis.zadd(`${this.#prefix}:{sale}:outbox`, ...members);
   }

@@ -1,48 +1,41 @@
-/**
- * @typedef {object} Sale
- * @property {number} voucherId
- * @property {number} stock
- * @property {number} openedAt from `performance.now()`
- * @property {boolean} isMixed whether some users take the locked route
- * @property {number} users how many users have yet to arrive
- */
+export interface Sale {
+  voucherId: number;
+  stock: number;
+  /** From `performance.now()`. */
+  openedAt: number;
+  /** Whether some users take the locked route. */
+  isMixed: boolean;
+  /** How many users have yet to arrive. */
+  users: number;
+}
 
 /** How many vouchers are on sale at the same time. */
 const PLACES = 3;
 
 /** Keeps several vouchers on sale. A sold-out voucher tests nothing, so each is replaced after its last user. */
 export class Sales {
-  /** All sales opened so far. @type {Sale[]} */
-  all = [];
+  /** All sales opened so far. */
+  all: Sale[] = [];
   #opened = 0;
-  /** @type {Promise<Sale>[]} */
-  #places;
+  #places: Promise<Sale>[];
   #newVoucher;
   #random;
   #mixed;
 
-  /**
-   * @param {(stock: number) => Promise<number>} newVoucher
-   * @param {() => number} random
-   * @param {boolean} mixed if true, every second sale is mixed; if false, none is
-   */
-  constructor(newVoucher, random, mixed) {
+  /** @param mixed if true, every second sale is mixed; if false, none is */
+  constructor(newVoucher: (stock: number) => Promise<number>, random: () => number, mixed: boolean) {
     this.#newVoucher = newVoucher;
     this.#random = random;
     this.#mixed = mixed;
     this.#places = Array.from({ length: PLACES }, () => this.#open());
   }
 
-  /**
-   * Picks the sale for the next user.
-   *
-   * @param {number} user
-   */
-  async next(user) {
+  /** Picks the sale for the next user. */
+  async next(user: number) {
     const place = user % this.#places.length;
     for (;;) {
       const opened = this.#places[place];
-      const sale = /** @type {Sale} */ (await opened);
+      const sale = (await opened) as Sale;
       if (sale.users-- > 0) return sale;
       if (this.#places[place] === opened) this.#places[place] = this.#open();
     }

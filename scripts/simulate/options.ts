@@ -14,10 +14,9 @@ export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [
 /**
  * Parses the command line.
  *
- * @param {string[]} args
  * @throws UsageError
  */
-export function readOptions(args) {
+export function readOptions(args: string[]) {
   const { plan, topology, seeds, ticks, calls, rule, ...options } = readCampaign(args, {
     topology: {},
     plan: {},
@@ -35,7 +34,7 @@ export function readOptions(args) {
   }
   return {
     ...options,
-    ...(calls === undefined ? {} : { calls: oneOf('calls', calls, /** @type {const} */ (['usual', 'mixed'])) }),
+    ...(calls === undefined ? {} : { calls: oneOf('calls', calls, ['usual', 'mixed'] as const) }),
     ...(topology === undefined ? {} : { topology: oneOf('topology', topology, TOPOLOGIES) }),
     ...(plan === undefined ? {} : { plan: checkedPlan(plan) }),
     ...(rule === undefined ? {} : { rule: checkedRule(rule) }),
@@ -44,8 +43,7 @@ export function readOptions(args) {
   };
 }
 
-/** @param {string} text */
-function checkedPlan(text) {
+function checkedPlan(text: string) {
   try {
     if (Array.isArray(JSON.parse(text).faults)) return text;
   } catch {
@@ -54,8 +52,7 @@ function checkedPlan(text) {
   throw new UsageError('--plan must be a plan that the simulation has printed');
 }
 
-/** @param {string} text */
-function checkedRule(text) {
+function checkedRule(text: string) {
   try {
     return new RegExp(text).source;
   } catch {
@@ -63,8 +60,7 @@ function checkedRule(text) {
   }
 }
 
-/** @param {string} name @param {string} text */
-function checkedCount(name, text) {
+function checkedCount(name: string, text: string) {
   const count = Number(text);
   if (Number.isSafeInteger(count) && count > 0) return count;
   throw new UsageError(`--${name} is "${text}", but must be a whole number from 1`);

@@ -1,3 +1,4 @@
+import type { AggregatedResult, Test, TestResult } from '@jest/test-result';
 import { Presets, SingleBar } from 'cli-progress';
 
 /** How often progress is logged when the output isn't a terminal, in ms. */
@@ -16,16 +17,11 @@ export default class ProgressReporter {
     Presets.shades_classic,
   );
 
-  /** @param {import('@jest/test-result').AggregatedResult} results */
-  onRunStart({ numTotalTestSuites }) {
+  onRunStart({ numTotalTestSuites }: AggregatedResult) {
     this.#bar.start(numTotalTestSuites, 0, { phase: 'tests', failed: 0 });
   }
 
-  /**
-   * @param {import('@jest/test-result').Test} test
-   * @param {import('@jest/test-result').TestResult} result
-   */
-  onTestFileResult({ path, context }, { failureMessage, numFailingTests, console: logged = [] }) {
+  onTestFileResult({ path, context }: Test, { failureMessage, numFailingTests, console: logged = [] }: TestResult) {
     if (failureMessage) {
       this.#failed += Math.max(1, numFailingTests);
       process.stderr.write(`\nFAIL ${context.config.displayName?.name} ${path}\n${failureMessage}\n`);

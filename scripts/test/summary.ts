@@ -1,26 +1,27 @@
 import { relative } from 'node:path';
+import type { AggregatedResult, TestResult } from '@jest/test-result';
 import { lineOf } from '../../testkit/counts.ts';
 import { root } from '../../testkit/run.mjs';
 
 /**
  * Summarizes a Jest run. Returns the counts, and a text that lists the failed tests, the skip reasons and the counts.
  *
- * @param {Pick<
- *   import('@jest/test-result').AggregatedResult,
- *   'success' | 'numPassedTests' | 'numFailedTests' | 'numRuntimeErrorTestSuites' | 'testResults'
- * >} results
- * @param {{ noSkips?: boolean }} [options] `noSkips`: a skipped test counts as failed, unless its title says that it
- *   doesn't apply
+ * @param options `noSkips`: a skipped test counts as failed, unless its title says that it doesn't apply
  */
-export function summaryOf(results, { noSkips = false } = {}) {
+export function summaryOf(
+  results: Pick<
+    AggregatedResult,
+    'success' | 'numPassedTests' | 'numFailedTests' | 'numRuntimeErrorTestSuites' | 'testResults'
+  >,
+  { noSkips = false }: { noSkips?: boolean } = {},
+) {
   const { success, numPassedTests, numFailedTests, numRuntimeErrorTestSuites, testResults } = results;
   // A spec that can't be loaded counts as a failure. So does a run that fails without a failed test.
   const failed = numFailedTests + numRuntimeErrorTestSuites || Number(!success);
   const counts = { passed: numPassedTests, failed, skipped: 0 };
   // A spec that fails as a whole, for example by leaking a handle, has no failed test to list.
   const names = testResults.flatMap((file) => (file.testExecError ? [`FAILED ${file.testFilePath}`] : []));
-  /** @type {Map<string, number>} */
-  const reasons = new Map();
+  const reasons = new Map<string, number>();
   for (const { status, fullName } of testResults.flatMap((file) => file.testResults)) {
     if (status === 'failed') names.push(`FAILED ${fullName}`);
     if (status !== 'pending' && status !== 'todo') continue;
@@ -37,13 +38,8 @@ export function summaryOf(results, { noSkips = false } = {}) {
   return { counts, text: [...names, ...lines, lineOf(counts)].join('\n') };
 }
 
-/**
- * Lists the slowest specs with their phases. Only a serial spec has the machine to itself.
- *
- * @param {import('@jest/test-result').TestResult[]} specs
- * @param {number} count
- */
-export function slowestOf(specs, count) {
+/** Lists the slowest specs with their phases. Only a serial spec has the machine to itself. */
+export function slowestOf(specs: TestResult[], count: number) {
   const slowest = specs.toSorted((one, other) => other.perfStats.runtime - one.perfStats.runtime).slice(0, count);
   const lines = slowest.map(({ perfStats, testFilePath, displayName }) => {
     const seconds = (perfStats.runtime / 1_000).toFixed(0).padStart(5);

@@ -1,25 +1,29 @@
 import { Cleanup, cleanUpOnSignals } from '../cleanup.ts';
-import { isGood, textOf } from './figures.ts';
-import { UsageError } from './options.ts';
+import { isGood, textOf, type Figure } from './figures.ts';
+import { UsageError, type CampaignOptions } from './options.ts';
 
 /**
  * Runs a campaign as a command, printing its progress and then its figures. The exit code is 0 if all figures are good,
  * 1 if any is bad, and 2 if the campaign could not run.
- *
- * @template {import('./options.ts').CampaignOptions} Options
- * @param {object} campaign
- * @param {string} campaign.name of the npm script
- * @param {string} campaign.usage
- * @param {(args: string[]) => Options} campaign.readOptions
- * @param {(options: Options, cleanup: Cleanup, said: (line: string) => void) => Promise<import('./figures.ts').Figure[]>} campaign.run
  */
-export async function runCommand({ name, usage, readOptions, run }) {
+export async function runCommand<Options extends CampaignOptions>({
+  name,
+  usage,
+  readOptions,
+  run,
+}: {
+  /** Of the npm script. */
+  name: string;
+  usage: string;
+  readOptions: (args: string[]) => Options;
+  run: (options: Options, cleanup: Cleanup, said: (line: string) => void) => Promise<Figure[]>;
+}) {
   const cleanup = new Cleanup();
   cleanUpOnSignals(cleanup);
   try {
     const options = readOptions(process.argv.slice(2));
     const { json, ms, ...words } = options;
-    const say = (/** @type {string} */ line) => void (json || process.stdout.write(`${line}\n`));
+    const say = (line: string) => void (json || process.stdout.write(`${line}\n`));
     const given = Object.entries(words).flatMap(([option, word]) => (word === undefined ? [] : `--${option} ${word}`));
     const again = `npm run ${name} -- ${given.join(' ')} --minutes ${ms / 60_000}`;
     say(again);

@@ -1,24 +1,18 @@
-/**
- * One finding of a campaign.
- *
- * @typedef {object} Figure
- * @property {string} name
- * @property {string | number} value
- * @property {boolean} good
- * @property {readonly string[]} details what went wrong, for debugging
- */
+/** One finding of a campaign. */
+export interface Figure {
+  name: string;
+  value: string | number;
+  good: boolean;
+  /** What went wrong, for debugging. */
+  details: readonly string[];
+}
 
-/** @param {readonly Figure[]} figures */
-export function isGood(figures) {
+export function isGood(figures: readonly Figure[]) {
   return figures.every(({ good }) => good);
 }
 
-/**
- * Formats the figures, one per line, preceded by the details of any failures.
- *
- * @param {readonly Figure[]} figures
- */
-export function textOf(figures) {
+/** Formats the figures, one per line, preceded by the details of any failures. */
+export function textOf(figures: readonly Figure[]) {
   const width = Math.max(...figures.map(({ name }) => name.length));
   const wrong = figures.flatMap(({ name, details }) => details.slice(0, 10).map((detail) => `${name}: ${detail}`));
   const lines = figures.map(({ name, value, good }) => `${good ? ' ' : '✗'} ${name.padEnd(width)}  ${value}`);
@@ -28,20 +22,17 @@ export function textOf(figures) {
 /**
  * Creates a figure whose count must be zero.
  *
- * @param {string} name
- * @param {readonly string[]} details one entry per occurrence
- * @returns {Figure}
+ * @param details one entry per occurrence
  */
-export function zero(name, details) {
+export function zero(name: string, details: readonly string[]): Figure {
   return { name, value: details.length, good: details.length === 0, details };
 }
 
 /**
- * @param {Record<string, number>} faults how many were injected, by their kind
- * @param {number} least the minimum number of faults for a meaningful run
- * @returns {Figure}
+ * @param faults how many were injected, by their kind
+ * @param least the minimum number of faults for a meaningful run
  */
-export function faultsInjected(faults, least) {
+export function faultsInjected(faults: Record<string, number>, least: number): Figure {
   const injected = Object.values(faults).reduce((sum, count) => sum + count, 0);
   const kinds = Object.entries(faults).map(([kind, count]) => `${count} × ${kind}`);
   return { name: 'faults injected', value: `${injected} (${kinds.join(', ')})`, good: injected >= least, details: [] };

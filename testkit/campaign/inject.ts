@@ -1,27 +1,34 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { planOf } from './plan.ts';
+import { planOf, type Pauses } from './plan.ts';
 
 /**
  * Injects one fault. The next fault waits for the returned promise. `pick` and `share` range from 0 to 1; see plan.ts.
- *
- * @typedef {(pick: number, share: number) => Promise<void>} Fault
  */
+export type Fault = (pick: number, share: number) => Promise<void>;
 
 /**
  * Injects faults one at a time, in an order determined by the seed.
  *
- * @param {Record<string, Fault>} faults
- * @param {object} how
- * @param {number} how.seed
- * @param {import('./plan.ts').Pauses} [how.pauses]
- * @param {() => Promise<void>} [how.ready] awaited before each fault
- * @param {(elapsedMs: number, count: number) => boolean} how.isOver
- * @param {(line: string) => void} how.said
- * @returns {Promise<{ faults: Record<string, number>, ms: number }>} the fault counts by kind, and the elapsed time
+ * @returns the fault counts by kind, and the elapsed time
  */
-export async function inject(faults, { seed, pauses, ready = async () => undefined, isOver, said }) {
-  /** @type {Record<string, number>} */
-  const injected = {};
+export async function inject(
+  faults: Record<string, Fault>,
+  {
+    seed,
+    pauses,
+    ready = async () => undefined,
+    isOver,
+    said,
+  }: {
+    seed: number;
+    pauses?: Pauses;
+    /** Awaited before each fault. */
+    ready?: () => Promise<void>;
+    isOver: (elapsedMs: number, count: number) => boolean;
+    said: (line: string) => void;
+  },
+): Promise<{ faults: Record<string, number>; ms: number }> {
+  const injected: Record<string, number> = {};
   let count = 0;
   const began = performance.now();
   const elapsed = () => performance.now() - began;

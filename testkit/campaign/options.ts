@@ -3,22 +3,22 @@ import { parseArgs } from 'node:util';
 /** The command line is wrong. */
 export class UsageError extends Error {}
 
-/**
- * The options common to all campaigns: duration, seed and output format.
- *
- * @typedef {{ ms: number, seed: number, json: boolean }} CampaignOptions
- */
+/** The options common to all campaigns: duration, seed and output format. */
+export interface CampaignOptions {
+  ms: number;
+  seed: number;
+  json: boolean;
+}
 
 /**
  * Parses the common options and those in `more`, which each take a string value.
  *
- * @template {string} Name
- * @param {string[]} args
- * @param {Record<Name, { default?: string }>} more
- * @returns {CampaignOptions & Partial<Record<Name, string>>}
  * @throws UsageError
  */
-export function readCampaign(args, more) {
+export function readCampaign<Name extends string>(
+  args: string[],
+  more: Record<Name, { default?: string }>,
+): CampaignOptions & Partial<Record<Name, string>> {
   const { minutes, seed, json, ...rest } = parse(args, more);
   const ms = Number(minutes) * 60_000;
   if (!(ms >= 5_000 && ms <= 24 * 3_600_000)) {
@@ -28,32 +28,25 @@ export function readCampaign(args, more) {
   if (seed === '' || !Number.isInteger(number) || number < 0 || number >= 2 ** 32) {
     throw new UsageError(`--seed is ${shown(seed)}, but must be a whole number from 0 to ${2 ** 32 - 1}`);
   }
-  return { .../** @type {Partial<Record<Name, string>>} */ (rest), ms, seed: number, json: json === true };
+  return { ...(rest as Partial<Record<Name, string>>), ms, seed: number, json: json === true };
 }
 
 /**
- * @template {string} T
- * @param {string} name of the option
- * @param {string | undefined} value
- * @param {readonly T[]} known
+ * @param name of the option
  * @throws UsageError unless the value is in `known`
  */
-export function oneOf(name, value, known) {
+export function oneOf<T extends string>(name: string, value: string | undefined, known: readonly T[]) {
   const found = known.find((each) => each === value);
   if (!found) throw new UsageError(`--${name} is ${shown(value)}, but must be ${known.join(', ')}`);
   return found;
 }
 
-/**
- * @param {string[]} args
- * @param {Record<string, { default?: string }>} more
- * @returns {Record<string, string | boolean | undefined>}
- */
-function parse(args, more) {
+function parse(
+  args: string[],
+  more: Record<string, { default?: string }>,
+): Record<string, string | boolean | undefined> {
   const words = Object.entries({ minutes: { default: '1' }, seed: {}, ...more });
-  const options = Object.fromEntries(
-    words.map(([name, word]) => [name, { ...word, type: /** @type {const} */ ('string') }]),
-  );
+  const options = Object.fromEntries(words.map(([name, word]) => [name, { ...word, type: 'string' as const }]));
   try {
     return parseArgs({ args, options: { ...options, json: { type: 'boolean', default: false } } }).values;
   } catch (error) {
@@ -61,7 +54,6 @@ function parse(args, more) {
   }
 }
 
-/** @param {string | boolean | undefined} value */
-function shown(value) {
+function shown(value: string | boolean | undefined) {
   return value === undefined ? 'missing' : `"${value}"`;
 }

@@ -1,29 +1,28 @@
 /**
  * One planned fault: the pause before it, its kind, its target and its duration. Each fault derives its target from
  * `pick`, a number from 0 to 1.
- *
- * @typedef {object} Step
- * @property {number} pauseMs
- * @property {string} kind
- * @property {number} pick
- * @property {number} share the fraction (0 to 1) of the maximum duration for this kind of fault
  */
+export interface Step {
+  pauseMs: number;
+  kind: string;
+  pick: number;
+  /** The fraction (0 to 1) of the maximum duration for this kind of fault. */
+  share: number;
+}
 
-/** @typedef {{ min: number, max: number }} Pauses in ms */
+/** In ms. */
+export interface Pauses {
+  min: number;
+  max: number;
+}
 
-/** @type {Pauses} */
-const PAUSES = { min: 200, max: 900 };
+const PAUSES: Pauses = { min: 200, max: 900 };
 
 /**
  * Generates an endless sequence of faults, which is the same for the same seed and kinds. Every kind occurs once before
  * any repeats.
- *
- * @param {number} seed
- * @param {readonly string[]} kinds
- * @param {Pauses} [pauses]
- * @returns {Generator<Step, never>}
  */
-export function* planOf(seed, kinds, { min, max } = PAUSES) {
+export function* planOf(seed: number, kinds: readonly string[], { min, max }: Pauses = PAUSES): Generator<Step, never> {
   const random = randomOf(seed);
   for (;;) {
     for (const kind of shuffled(kinds, random)) {
@@ -36,10 +35,9 @@ export function* planOf(seed, kinds, { min, max } = PAUSES) {
 /**
  * Returns a seeded generator of pseudorandom numbers from 0 to 1 (mulberry32).
  *
- * @param {number} seed
  * @see https://gist.github.com/tommyettinger/46a874533244883189143505d203312c
  */
-export function randomOf(seed) {
+export function randomOf(seed: number) {
   let state = seed >>> 0;
   return () => {
     state = (state + 0x6d2b79f5) >>> 0;
@@ -49,11 +47,7 @@ export function randomOf(seed) {
   };
 }
 
-/**
- * @param {readonly string[]} items
- * @param {() => number} random
- */
-function shuffled(items, random) {
+function shuffled(items: readonly string[], random: () => number) {
   const left = [...items];
   return items.map(() => left.splice(Math.floor(random() * left.length), 1)[0] ?? '');
 }

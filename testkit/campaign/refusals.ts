@@ -1,23 +1,21 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Redis } from 'ioredis';
 import { until } from '../until.ts';
 
 /** The errors with which a running Redis may reject a write. */
-export const REFUSALS = /** @type {const} */ (['OOM', 'MISCONF', 'NOREPLICAS', 'READONLY']);
+export const REFUSALS = ['OOM', 'MISCONF', 'NOREPLICAS', 'READONLY'] as const;
 
-/** @typedef {(typeof REFUSALS)[number]} Refusal */
+export type Refusal = (typeof REFUSALS)[number];
 
 /**
  * Makes a private Redis refuse writes.
  *
- * @param {import('ioredis').Redis} redis
- * @param {Refusal} refusal
- * @returns {Promise<() => Promise<unknown>>} a function that allows writes again
+ * @returns a function that allows writes again
  */
-export async function refuseWrites(redis, refusal) {
-  const get = async (/** @type {string} */ name) =>
-    /** @type {[string, string]} */ (await redis.call('CONFIG', 'GET', name))[1];
-  const set = async (/** @type {string} */ name, /** @type {string} */ value) => {
+export async function refuseWrites(redis: Redis, refusal: Refusal): Promise<() => Promise<unknown>> {
+  const get = async (name: string) => ((await redis.call('CONFIG', 'GET', name)) as [string, string])[1];
+  const set = async (name: string, value: string) => {
     const before = await get(name);
     await redis.call('CONFIG', 'SET', name, value);
     return async () => redis.call('CONFIG', 'SET', name, before);

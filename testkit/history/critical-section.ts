@@ -1,19 +1,27 @@
-/**
- * The record of one caller's critical section.
- *
- * @typedef {object} HoldRecord
- * @property {string} key
- * @property {number} token the fencing token of the hold
- * @property {string} who which process, and which caller in it
- * @property {number} [asked] when the caller asked for the lock
- * @property {number} from when the section began, in ms of a clock that all processes of this machine share
- * @property {number} until when the section ended or the handle stopped reporting the lock as held, whichever came
- *   first
- * @property {number} [permits] how many permits the caller held, for a lock with shares
- * @property {number} [limit] the total number of permits; absent for a plain lock
- * @property {number} [read] the counter value that the caller read
- * @property {'accepted' | 'rejected' | 'unknown'} [write] the outcome of writing the incremented value
- */
+import type { LockHandle } from 'nestjs-redis-lock';
+
+/** The record of one caller's critical section. */
+export interface HoldRecord {
+  key: string;
+  /** The fencing token of the hold. */
+  token: number;
+  /** Which process, and which caller in it. */
+  who: string;
+  /** When the caller asked for the lock. */
+  asked?: number;
+  /** When the section began, in ms of a clock that all processes of this machine share. */
+  from: number;
+  /** When the section ended or the handle stopped reporting the lock as held, whichever came first. */
+  until: number;
+  /** How many permits the caller held, for a lock with shares. */
+  permits?: number;
+  /** The total number of permits; absent for a plain lock. */
+  limit?: number;
+  /** The counter value that the caller read. */
+  read?: number;
+  /** The outcome of writing the incremented value. */
+  write?: 'accepted' | 'rejected' | 'unknown';
+}
 
 /** A clock shared by all processes on this machine, in ms. */
 export const clock = () => Number(process.hrtime.bigint()) / 1e6;
@@ -24,15 +32,13 @@ export const clock = () => Number(process.hrtime.bigint()) / 1e6;
  * hold, and never overstates it.
  */
 export class CriticalSection {
-  /** @type {number | undefined} */
-  #lostAt;
+  lock: LockHandle;
+  who: string;
+  from;
+  #lostAt: number | undefined;
   #deadline = 0;
 
-  /**
-   * @param {import('nestjs-redis-lock').LockHandle} lock
-   * @param {string} who
-   */
-  constructor(lock, who) {
+  constructor(lock: LockHandle, who: string) {
     this.lock = lock;
     this.who = who;
     this.from = clock();
@@ -52,13 +58,8 @@ export class CriticalSection {
     if (remaining > 0) this.#deadline = Math.max(this.#deadline, at + remaining);
   }
 
-  /**
-   * Ends the section, before the lock is released.
-   *
-   * @param {Pick<HoldRecord, 'asked' | 'read' | 'write' | 'permits' | 'limit'>} [more]
-   * @returns {HoldRecord}
-   */
-  end(more) {
+  /** Ends the section, before the lock is released. */
+  end(more?: Pick<HoldRecord, 'asked' | 'read' | 'write' | 'permits' | 'limit'>): HoldRecord {
     const { lock, who, from } = this;
     const at = clock();
     const until = lock.held ? at : Math.max(from, Math.min(at, this.#lostAt ?? at, this.#deadline));

@@ -16,36 +16,23 @@ return tonumber(redis.call('HGET', counter, 'value') or 0)
 export const COUNTER_CLIENT = 'counter';
 
 export class FencedCounter {
-  /** @param {string} url */
-  constructor(url) {
+  redis: Redis;
+
+  constructor(url: string) {
     this.redis = new Redis(url, { connectionName: COUNTER_CLIENT, disconnectTimeout: 50 });
   }
 
-  /**
-   * @param {string} key
-   * @param {number} token
-   * @returns {Promise<number | undefined>} undefined if the counter has seen a higher token
-   */
-  async read(key, token) {
+  /** @returns undefined if the counter has seen a higher token */
+  async read(key: string, token: number): Promise<number | undefined> {
     return this.#run(key, token);
   }
 
-  /**
-   * @param {string} key
-   * @param {number} token
-   * @param {number} value
-   * @returns {Promise<'accepted' | 'rejected'>}
-   */
-  async write(key, token, value) {
+  async write(key: string, token: number, value: number): Promise<'accepted' | 'rejected'> {
     return (await this.#run(key, token, value)) === undefined ? 'rejected' : 'accepted';
   }
 
-  /**
-   * Reads the value without a fencing check.
-   *
-   * @param {string} key
-   */
-  async value(key) {
+  /** Reads the value without a fencing check. */
+  async value(key: string) {
     return Number(await this.redis.hget(`counter:${key}`, 'value'));
   }
 
@@ -53,11 +40,7 @@ export class FencedCounter {
     this.redis.disconnect();
   }
 
-  /**
-   * @param {string} key
-   * @param {number[]} args
-   */
-  async #run(key, ...args) {
+  async #run(key: string, ...args: number[]) {
     const value = await this.redis.eval(SCRIPT, 1, `counter:${key}`, ...args);
     return value === null ? undefined : Number(value);
   }

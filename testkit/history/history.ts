@@ -1,22 +1,18 @@
-/**
- * @typedef {import('./critical-section.ts').HoldRecord} HoldRecord
- *
- * @typedef {object} Violation
- * @property {'overlap' | 'order' | 'lost update'} kind
- * @property {string} what
- */
+import type { HoldRecord } from './critical-section.ts';
+
+export interface Violation {
+  kind: 'overlap' | 'order' | 'lost update';
+  what: string;
+}
 
 /**
  * Builds the holds of a process from its events. If the process was killed in a critical section, that hold ends at
  * `killedAt` at the latest.
  *
- * @param {readonly { readonly event: string }[]} said the events that `worker.ts` printed
- * @param {number} [killedAt]
- * @returns {HoldRecord[]}
+ * @param said the events that `worker.ts` printed
  */
-export function holdsOf(said, killedAt = Infinity) {
-  const only = (/** @type {string} */ name) =>
-    /** @type {(HoldRecord & { event: string })[]} */ (said.filter(({ event }) => event === name));
+export function holdsOf(said: readonly { readonly event: string }[], killedAt = Infinity): HoldRecord[] {
+  const only = (name: string) => said.filter(({ event }) => event === name) as (HoldRecord & { event: string })[];
   const ended = only('held');
   const known = new Set(ended.map(({ key, token }) => `${key} ${token}`));
   const begun = only('began').filter(({ key, token }) => !known.has(`${key} ${token}`));
@@ -27,13 +23,10 @@ export function holdsOf(said, killedAt = Infinity) {
  * Finds violations in a lock history: more concurrent valid holds than a key allows, tokens that don't increase from
  * hold to hold, and lost updates of the fenced counter.
  *
- * @param {readonly HoldRecord[]} records
- * @param {Record<string, number>} [counters] the final value of each key's counter, which starts at 0
- * @returns {Violation[]}
+ * @param counters the final value of each key's counter, which starts at 0
  */
-export function checkHistory(records, counters = {}) {
-  /** @type {Map<string, HoldRecord[]>} */
-  const byKey = new Map(Object.keys(counters).map((key) => [key, []]));
+export function checkHistory(records: readonly HoldRecord[], counters: Record<string, number> = {}): Violation[] {
+  const byKey: Map<string, HoldRecord[]> = new Map(Object.keys(counters).map((key) => [key, []]));
   for (const record of records) {
     const ofKey = byKey.get(record.key);
     if (ofKey) ofKey.push(record);
@@ -49,17 +42,13 @@ export function checkHistory(records, counters = {}) {
 /**
  * Checks overlaps and token order, ignoring holds that were lost before their section began. Holds may overlap while
  * there are enough permits for all. Of two holds that exclude each other, the later one must have the higher token.
- *
- * @param {readonly HoldRecord[]} records
  */
-function checkHolds(records) {
+function checkHolds(records: readonly HoldRecord[]) {
   const valid = records.filter(({ from, until }) => until > from).sort((one, other) => one.from - other.from);
-  /** @type {Violation[]} */
-  const violations = [];
-  /** @type {HoldRecord[]} */
-  let together = [];
-  /** The hold with the highest token, by number of permits. @type {Map<number, HoldRecord>} */
-  const highest = new Map();
+  const violations: Violation[] = [];
+  let together: HoldRecord[] = [];
+  /** The hold with the highest token, by number of permits. */
+  const highest = new Map<number, HoldRecord>();
   for (const hold of valid) {
     const { permits = 1, limit = 1 } = hold;
     together = together.filter(({ until }) => until > hold.from);
@@ -78,16 +67,10 @@ function checkHolds(records) {
   return violations;
 }
 
-/**
- * Checks that no two accepted writes were based on the same read value.
- *
- * @param {readonly HoldRecord[]} records
- */
-function checkReads(records) {
-  /** @type {Map<number, HoldRecord>} */
-  const writers = new Map();
-  /** @type {Violation[]} */
-  const violations = [];
+/** Checks that no two accepted writes were based on the same read value. */
+function checkReads(records: readonly HoldRecord[]) {
+  const writers = new Map<number, HoldRecord>();
+  const violations: Violation[] = [];
   for (const record of records) {
     if (record.write !== 'accepted' || record.read === undefined) continue;
     const other = writers.get(record.read);
@@ -100,15 +83,8 @@ function checkReads(records) {
   return violations;
 }
 
-/**
- * Checks the counter against the accepted writes. A killed process's last write may or may not have been accepted.
- *
- * @param {string} key
- * @param {readonly HoldRecord[]} records
- * @param {number | undefined} value
- * @returns {Violation[]}
- */
-function checkCounter(key, records, value) {
+/** Checks the counter against the accepted writes. A killed process's last write may or may not have been accepted. */
+function checkCounter(key: string, records: readonly HoldRecord[], value: number | undefined): Violation[] {
   if (value === undefined) return [];
   const accepted = records.filter(({ write }) => write === 'accepted').length;
   const unknown = records.filter(({ write }) => write === 'unknown').length;
@@ -117,7 +93,6 @@ function checkCounter(key, records, value) {
   return [{ kind: 'lost update', what: `the counter of "${key}" is ${value} after ${writes} accepted writes` }];
 }
 
-/** @param {HoldRecord} hold */
-function describe({ key, token, who, from, until }) {
+function describe({ key, token, who, from, until }: HoldRecord) {
   return `"${key}" held by ${who} under ${token} (${from.toFixed(3)} to ${until.toFixed(3)})`;
 }

@@ -1,8 +1,17 @@
-/**
- * @typedef {import('./critical-section.ts').HoldRecord} HoldRecord
- * @typedef {{ key: string, at: number, result: { key: string, ranAt: number } }} Paid a call that got its result
- * @typedef {{ from: number, until: number }} Span in ms on the clock of the holds
- */
+import type { HoldRecord } from './critical-section.ts';
+
+/** A call that got its result. */
+export interface Paid {
+  key: string;
+  at: number;
+  result: { key: string; ranAt: number };
+}
+
+/** In ms on the clock of the holds. */
+export interface Span {
+  from: number;
+  until: number;
+}
 
 /** How long the result of a payment is stored, in ms. */
 export const PAYMENT_KEEP_MS = 10_000;
@@ -10,14 +19,10 @@ export const PAYMENT_KEEP_MS = 10_000;
 /**
  * Finds the calls that got the result of another payment, and the work that ran although a caller already had its result.
  *
- * @param {readonly Paid[]} paid
- * @param {readonly HoldRecord[]} holds
- * @param {readonly Span[]} losses when a server may have lost what it had stored
- * @returns {string[]}
+ * @param losses when a server may have lost what it had stored
  */
-export function checkPayments(paid, holds, losses) {
-  /** @type {Map<string, Paid[]>} */
-  const byKey = new Map();
+export function checkPayments(paid: readonly Paid[], holds: readonly HoldRecord[], losses: readonly Span[]): string[] {
+  const byKey = new Map<string, Paid[]>();
   for (const call of paid) byKey.set(call.key, [...(byKey.get(call.key) ?? []), call]);
   const repeated = holds.filter(
     ({ key, from, until }) =>

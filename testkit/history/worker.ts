@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { LockHandle, LockOptions } from 'nestjs-redis-lock';
 import { randomOf } from '../campaign/plan.ts';
 import { clock, CriticalSection } from './critical-section.ts';
 import { FencedCounter } from './fenced-counter.ts';
@@ -29,15 +30,14 @@ const {
   library,
   credentialsFile,
 } = JSON.parse(process.argv[2] ?? '{}');
-/** @type {typeof import('nestjs-redis-lock')} */
-const { createLockClient, currentLock, isLockError } = await import(library ?? 'nestjs-redis-lock');
+const { createLockClient, currentLock, isLockError }: typeof import('nestjs-redis-lock') = await import(
+  library ?? 'nestjs-redis-lock'
+);
 
-/** @param {string} event @param {object} [details] */
-const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
+const say = (event: string, details?: object) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 const random = randomOf(seed);
-/** @param {number} most */
-const upTo = (most) => random() * most;
+const upTo = (most: number) => random() * most;
 
 /** The credentials expire quickly, so that open connections reauthenticate between two faults. */
 const credentials = async () => ({
@@ -55,8 +55,8 @@ const locks = createLockClient({
 });
 const counter = new FencedCounter(counterUrl);
 let finished = false;
-/** What each caller is waiting for, to debug a process that doesn't exit. @type {Map<string, string>} */
-const waitsFor = new Map();
+/** What each caller is waiting for, to debug a process that doesn't exit. */
+const waitsFor = new Map<string, string>();
 process.on('SIGUSR2', () =>
   say('asked', { waitsFor: Object.fromEntries(waitsFor), open: process.getActiveResourcesInfo().join(', ') }),
 );
@@ -64,15 +64,13 @@ process.on('SIGUSR2', () =>
 /** The maximum number of concurrent readers. */
 const READERS = 1_000;
 
-/** @typedef {{ permits?: number, limit?: number }} Permits */
+interface Permits {
+  permits?: number;
+  limit?: number;
+}
 
-/**
- * Picks a random share. Returns its lock options (`asks`) and the permits to record in the history (`is`).
- *
- * @param {'plain' | 'semaphore' | 'read/write'} [of]
- * @returns {{ asks: import('nestjs-redis-lock').LockOptions, is: Permits }}
- */
-function anyShare(of = 'plain') {
+/** Picks a random share. Returns its lock options (`asks`) and the permits to record in the history (`is`). */
+function anyShare(of: 'plain' | 'semaphore' | 'read/write' = 'plain'): { asks: LockOptions; is: Permits } {
   if (of === 'plain') return { asks: {}, is: {} };
   if (of === 'semaphore') {
     const take = random() < 0.2 ? 3 : 1;
@@ -82,13 +80,11 @@ function anyShare(of = 'plain') {
   return { asks: { mode: writes ? 'write' : 'read' }, is: { permits: writes ? READERS : 1, limit: READERS } };
 }
 
-const plain = keys.filter((/** @type {string} */ key) => (kinds[key] ?? 'plain') === 'plain');
+const plain = keys.filter((key: string) => (kinds[key] ?? 'plain') === 'plain');
 
-/** @param {readonly string[]} all */
-const shuffled = (all) => all.toSorted(() => random() - 0.5);
+const shuffled = (all: readonly string[]) => all.toSorted(() => random() - 0.5);
 
-/** @param {string} who */
-async function call(who) {
+async function call(who: string) {
   const caller = new AbortController();
   const leaving = random() < 0.15 ? setTimeout(() => caller.abort(), upTo(60)) : undefined;
   const key = random() < together ? shuffled(plain) : keys[Math.floor(upTo(keys.length))];
@@ -113,17 +109,12 @@ async function call(who) {
   }
 }
 
-/**
- * Makes one of the last few payments, which other processes make too. They share the slots of the plain keys.
- *
- * @param {string} who
- */
-async function pay(who) {
+/** Makes one of the last few payments, which other processes make too. They share the slots of the plain keys. */
+async function pay(who: string) {
   const number = Math.floor(clock() / 100 - upTo(4));
   const key = `{${plain[number % plain.length]}}:payment:${number}`;
   waitsFor.set(who, `pay ${key}`);
-  /** @param {import('nestjs-redis-lock').LockHandle} lock */
-  const work = async (lock) => {
+  const work = async (lock: LockHandle) => {
     const section = new CriticalSection(lock, who);
     await sleep(upTo(8));
     section.look();
@@ -138,12 +129,9 @@ async function pay(who) {
 /**
  * Runs one critical section for one key.
  *
- * @param {import('nestjs-redis-lock').LockHandle} lock
- * @param {string} who
- * @param {number} asked when the caller asked for the lock
- * @param {Permits} is
+ * @param asked when the caller asked for the lock
  */
-async function stay(lock, who, asked, is) {
+async function stay(lock: LockHandle, who: string, asked: number, is: Permits) {
   const { key } = lock;
   // The counter can only check exclusive holds.
   const isAlone = is.permits === is.limit;
@@ -166,8 +154,7 @@ async function stay(lock, who, asked, is) {
   say('held', section.end({ ...is, asked, write, ...(read === undefined ? {} : { read }) }));
 }
 
-/** @param {string} who */
-async function callAgainAndAgain(who) {
+async function callAgainAndAgain(who: string) {
   while (!finished) {
     try {
       await (random() < payments ? pay(who) : call(who));

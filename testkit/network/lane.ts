@@ -1,32 +1,22 @@
 /** One direction of a connection. Forwards chunks in order, immediately or after a delay. */
 export class Lane {
-  /** @type {{ chunk: Buffer, dueAt: number }[]} */
-  #pieces = [];
-  /** @type {NodeJS.Timeout | undefined} */
-  #timer;
-  /** @type {NodeJS.Immediate | undefined} */
-  #poll;
-  /** @type {(() => void)[]} */
-  #waiting = [];
+  #pieces: { chunk: Buffer; dueAt: number }[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  #poll: NodeJS.Immediate | undefined;
+  #waiting: (() => void)[] = [];
   #rules;
 
-  /** @param {{ isHeld(): boolean, isPrecise(): boolean, delayMs(): number, send(chunk: Buffer): void }} rules */
-  constructor(rules) {
+  constructor(rules: { isHeld(): boolean; isPrecise(): boolean; delayMs(): number; send(chunk: Buffer): void }) {
     this.#rules = rules;
   }
 
-  /**
-   * Calls back once everything has been sent or thrown away.
-   *
-   * @param {() => void} callback
-   */
-  whenEmpty(callback) {
+  /** Calls back once everything has been sent or thrown away. */
+  whenEmpty(callback: () => void) {
     this.#waiting.push(callback);
     this.flush();
   }
 
-  /** @param {Buffer} chunk */
-  push(chunk) {
+  push(chunk: Buffer) {
     this.#pieces.push({ chunk, dueAt: performance.now() + this.#rules.delayMs() });
     this.flush();
   }

@@ -1,68 +1,58 @@
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
+import { connect, createServer, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from '../servers/free-port.ts';
 import { Lane } from './lane.ts';
 
-/**
- * @typedef {import('node:net').Socket} Socket
- * @typedef {'answers' | 'messages'} Replies What Redis sends: replies to commands, and messages to a subscriber.
- * @typedef {'commands' | Replies} Traffic
- *
- * @typedef {object} Link A client's connection to the server.
- * @property {Socket} client
- * @property {Socket} upstream
- * @property {Replies | undefined} replies Undefined during the handshake, which is never held or dropped.
- * @property {boolean} frozen Half open: nothing gets through any more, and neither side notices.
- */
+/** What Redis sends: replies to commands, and messages to a subscriber. */
+type Replies = 'answers' | 'messages';
+
+type Traffic = 'commands' | Replies;
+
+/** A client's connection to the server. */
+interface Link {
+  client: Socket;
+  upstream: Socket;
+  /** Undefined during the handshake, which is never held or dropped. */
+  replies: Replies | undefined;
+  /** Half open: nothing gets through any more, and neither side notices. */
+  frozen: boolean;
+}
 
 /**
  * A proxy that injects network faults in front of a local server. Clients connect to `port`. It works with any server,
  * but distinguishes kinds of traffic only for Redis.
  */
 export class Network {
-  /** @type {import('node:net').Server | undefined} */
-  #server;
-  /** @type {Set<Link>} */
-  #links = new Set();
-  /** @type {Set<Lane>} */
-  #lanes = new Set();
-  /** @type {Set<Traffic>} */
-  #held = new Set();
-  /** @type {Map<Traffic, () => number>} */
-  #delays = new Map();
-  /** @type {Map<Traffic, number>} */
-  #counts = new Map();
+  port: number;
+  #server: Server | undefined;
+  #links = new Set<Link>();
+  #lanes = new Set<Lane>();
+  #held = new Set<Traffic>();
+  #delays = new Map<Traffic, () => number>();
+  #counts = new Map<Traffic, number>();
   #targetPort;
   #laterPort;
   #isCut = false;
   #hangs = 0;
   #delayMs = 0;
   #answersToDrop = 0;
-  #rewritten = (/** @type {Buffer} */ chunk) => chunk;
+  #rewritten = (chunk: Buffer) => chunk;
 
   /** Times delays by polling the clock, because a timer can be 1 ms off. That keeps a core busy. */
   isPrecise = false;
 
-  /**
-   * Called for each new connection. Returns a function that rewrites its commands; see `service-profiles.ts`.
-   *
-   * @type {() => (chunk: Buffer) => Buffer}
-   */
-  translator = () => (chunk) => chunk;
+  /** Called for each new connection. Returns a function that rewrites its commands; see `service-profiles.ts`. */
+  translator: () => (chunk: Buffer) => Buffer = () => (chunk) => chunk;
 
-  /** @param {number} targetPort @param {number} port @param {number} [laterPort] */
-  constructor(targetPort, port, laterPort = targetPort) {
+  constructor(targetPort: number, port: number, laterPort: number = targetPort) {
     this.#targetPort = targetPort;
     this.#laterPort = laterPort;
     this.port = port;
   }
 
-  /**
-   * @param {number} targetPort
-   * @param {number} [laterPort] the target for a new connection while another one is open
-   */
-  static async to(targetPort, laterPort) {
+  /** @param laterPort the target for a new connection while another one is open */
+  static async to(targetPort: number, laterPort?: number) {
     const network = new Network(targetPort, await freePort(), laterPort);
     await network.accept();
     return network;
@@ -72,56 +62,32 @@ export class Network {
     return `redis://127.0.0.1:${this.port}`;
   }
 
-  /**
-   * Counts all open connections, or only those that receive the given kind of `replies`.
-   *
-   * @param {Replies} [replies]
-   */
-  count(replies) {
+  /** Counts all open connections, or only those that receive the given kind of `replies`. */
+  count(replies?: Replies) {
     return this.#linksWith(replies).length;
   }
 
-  /**
-   * Drops all connections, and keeps dropping new ones for `ms`.
-   *
-   * @overload
-   * @param {number} ms
-   * @returns {Promise<void>}
-   */
-  /**
-   * Drops all connections, or only those that receive the given kind of `replies`. New connections are still accepted.
-   *
-   * @overload
-   * @param {Replies} [replies]
-   * @returns {void}
-   */
-  /** @param {number | Replies} [what] @returns {Promise<void> | void} */
-  cut(what) {
+  /** Drops all connections, and keeps dropping new ones for `ms`. */
+  cut(ms: number): Promise<void>;
+  /** Drops all connections, or only those that receive the given kind of `replies`. It still accepts new ones. */
+  cut(replies?: Replies): void;
+  cut(what?: number | Replies): Promise<void> | void {
     if (typeof what !== 'number') return this.#linksWith(what).forEach(({ client }) => client.destroy());
     this.#isCut = true;
     this.cut();
     return sleep(what).then(() => void (this.#isCut = false));
   }
 
-  /**
-   * Buffers all traffic for `ms`, then forwards it. Neither side gets an error.
-   *
-   * @param {number} ms
-   */
-  async hang(ms) {
+  /** Buffers all traffic for `ms`, then forwards it. Neither side gets an error. */
+  async hang(ms: number) {
     this.#hangs++;
     await sleep(ms);
     this.#hangs--;
     this.release();
   }
 
-  /**
-   * Delays each chunk by `delayMs` for the next `ms`.
-   *
-   * @param {number} delayMs
-   * @param {number} ms
-   */
-  async slowDown(delayMs, ms) {
+  /** Delays each chunk by `delayMs` for the next `ms`. */
+  async slowDown(delayMs: number, ms: number) {
     this.#delayMs = delayMs;
     await sleep(ms);
     this.#delayMs = 0;
@@ -129,15 +95,13 @@ export class Network {
 
   /**
    * Stops forwarding on existing connections but leaves them open. `replies` limits this to connections of that kind.
-   *
-   * @param {Replies} [replies]
    */
-  freeze(replies) {
+  freeze(replies?: Replies) {
     for (const link of this.#linksWith(replies)) link.frozen = true;
   }
 
-  /** Sends new connections to another server, as a changed DNS name does. @param {number} port */
-  pointAt(port) {
+  /** Sends new connections to another server, as a changed DNS name does. */
+  pointAt(port: number) {
     this.#targetPort = this.#laterPort = port;
   }
 
@@ -154,21 +118,13 @@ export class Network {
     await once(this.#server, 'listening');
   }
 
-  /**
-   * Buffers the given kinds of traffic until `release`.
-   *
-   * @param {Traffic[]} traffic
-   */
-  hold(...traffic) {
+  /** Buffers the given kinds of traffic until `release`. */
+  hold(...traffic: Traffic[]) {
     for (const each of traffic) this.#held.add(each);
   }
 
-  /**
-   * Forwards the buffered traffic, preserving the order within each connection.
-   *
-   * @param {Traffic[]} traffic
-   */
-  release(...traffic) {
+  /** Forwards the buffered traffic, preserving the order within each connection. */
+  release(...traffic: Traffic[]) {
     for (const each of traffic) this.#held.delete(each);
     for (const lane of this.#lanes) lane.flush();
   }
@@ -176,11 +132,8 @@ export class Network {
   /**
    * Delays each chunk of one kind of traffic by `ms()` from now on. Order is preserved within a connection, so a chunk
    * also waits for earlier chunks.
-   *
-   * @param {Traffic} traffic
-   * @param {() => number} ms
    */
-  delay(traffic, ms) {
+  delay(traffic: Traffic, ms: () => number) {
     this.#delays.set(traffic, ms);
   }
 
@@ -192,22 +145,13 @@ export class Network {
     this.#answersToDrop = 1;
   }
 
-  /**
-   * Replaces `from` with `to()` in everything that the server sends. Both strings must have the same length.
-   *
-   * @param {string} from
-   * @param {() => string} to
-   */
-  rewrite(from, to) {
+  /** Replaces `from` with `to()` in everything that the server sends. Both strings must have the same length. */
+  rewrite(from: string, to: () => string) {
     this.#rewritten = (chunk) => Buffer.from(chunk.toString('latin1').replaceAll(from, to), 'latin1');
   }
 
-  /**
-   * How many chunks of one kind have been forwarded.
-   *
-   * @param {Traffic} traffic
-   */
-  passed(traffic) {
+  /** How many chunks of one kind have been forwarded. */
+  passed(traffic: Traffic) {
     return this.#counts.get(traffic) ?? 0;
   }
 
@@ -216,14 +160,12 @@ export class Network {
     for (const { client, upstream } of this.#links) for (const socket of [client, upstream]) socket.destroy();
   }
 
-  /** @param {Replies} [replies] */
-  #linksWith(replies) {
+  #linksWith(replies?: Replies) {
     const open = [...this.#links].filter(({ client }) => !client.destroyed);
     return open.filter((link) => replies === undefined || link.replies === replies);
   }
 
-  /** @param {Socket} client */
-  #join(client) {
+  #join(client: Socket) {
     client.on('error', () => {});
     if (this.#isCut) {
       client.destroy();
@@ -231,17 +173,16 @@ export class Network {
     }
     const port = this.count() === 0 ? this.#targetPort : this.#laterPort;
     const upstream = connect({ port, host: '127.0.0.1', noDelay: true });
-    /** @type {Link} */
-    const link = { client, upstream, replies: undefined, frozen: false };
+    const link: Link = { client, upstream, replies: undefined, frozen: false };
     const commands = this.#lane(link, upstream, () => 'commands');
     const replies = this.#lane(link, client, () => link.replies);
     this.#links.add(link);
     const translate = this.translator();
-    client.on('data', (/** @type {Buffer} */ chunk) => {
+    client.on('data', (chunk: Buffer) => {
       if (link.replies !== 'messages') link.replies = repliesTo(chunk) ?? link.replies;
       commands.push(translate(chunk));
     });
-    upstream.on('data', (/** @type {Buffer} */ chunk) => {
+    upstream.on('data', (chunk: Buffer) => {
       if (link.replies === 'answers' && this.#answersToDrop > 0) {
         this.#answersToDrop--;
         client.destroy();
@@ -262,14 +203,8 @@ export class Network {
       );
   }
 
-  /**
-   * During `hang` or `slowDown`, a graceful close is delayed too, so that data sent before it still arrives.
-   *
-   * @param {Socket} from
-   * @param {Lane} lane
-   * @param {() => unknown} tellOtherSide
-   */
-  #end(from, lane, tellOtherSide) {
+  /** During `hang` or `slowDown`, a graceful close is delayed too, so that data sent before it still arrives. */
+  #end(from: Socket, lane: Lane, tellOtherSide: () => unknown) {
     const end = () => {
       lane.close();
       this.#lanes.delete(lane);
@@ -279,10 +214,8 @@ export class Network {
     else end();
   }
 
-  /** @param {Link} link @param {Socket} to @param {() => Traffic | undefined} trafficNow */
-  #lane(link, to, trafficNow) {
-    /** @type {<T>(look: (traffic: Traffic) => T) => T | undefined} */
-    const of = (look) => {
+  #lane(link: Link, to: Socket, trafficNow: () => Traffic | undefined) {
+    const of: <T>(look: (traffic: Traffic) => T) => T | undefined = (look) => {
       const traffic = trafficNow();
       return traffic && look(traffic);
     };
@@ -304,11 +237,8 @@ export class Network {
 /**
  * Returns the kind of replies that a connection receives after it sends `chunk`. Returns undefined for a handshake
  * command, which doesn't change the kind.
- *
- * @param {Buffer} chunk
- * @returns {Replies | undefined}
  */
-function repliesTo(chunk) {
+function repliesTo(chunk: Buffer): Replies | undefined {
   const commands = chunk.toString('latin1');
   if (/\r\nsubscribe\r\n/i.test(commands)) return 'messages';
   return /^\*\d+\r\n\$\d+\r\n(auth|client|hello|info|select)\r\n/i.test(commands) ? undefined : 'answers';

@@ -2,34 +2,39 @@ import { createHash } from 'node:crypto';
 import slotOf from 'cluster-key-slot';
 import { Network } from './network.ts';
 
-/**
- * The rules of a hosted service, as its documentation or its users describe them.
- *
- * @typedef {object} Profile
- * @property {(key: string) => number} [slotOf] the keys of a script must share this slot
- * @property {string} [crossSlot] the error if they don't
- * @property {boolean} [clusterApi] the service presents itself as a Cluster with one node
- * @property {boolean} [shardsChannels] channels have slots too, and scripts can't publish outside their own
- * @property {Record<string, string>} [notInScripts] commands that scripts may not call, with their errors
- * @property {string} [info] the service's full reply to INFO
- * @property {[string, string][]} [infoEdits] Lua patterns in the server's own reply to INFO, and their replacements
- * @property {(command: string[]) => string | undefined} [refuses] returns the error if the service rejects the command
- */
+/** The rules of a hosted service, as its documentation or its users describe them. */
+export interface Profile {
+  /** The keys of a script must share this slot. */
+  slotOf?: (key: string) => number;
+  /** The error if they don't. */
+  crossSlot?: string;
+  /** The service presents itself as a Cluster with one node. */
+  clusterApi?: boolean;
+  /** Channels have slots too, and scripts can't publish outside their own. */
+  shardsChannels?: boolean;
+  /** Commands that scripts may not call, with their errors. */
+  notInScripts?: Record<string, string>;
+  /** The service's full reply to INFO. */
+  info?: string;
+  /** Lua patterns in the server's own reply to INFO, and their replacements. */
+  infoEdits?: [string, string][];
+  /** Returns the error if the service rejects the command. */
+  refuses?: (command: string[]) => string | undefined;
+}
 
 const CROSSSLOT = "CROSSSLOT Keys in request don't hash to the same slot";
 const OTHER_SLOT = 'ERR Script attempted to access keys that do not hash to the same slot';
 
-/** The default rule in "Clustering Redis Databases" of the Redis Cloud documentation. @param {string} key */
-const standardSlotOf = (key) => slotOf(/.*\{(.*)\}.*/s.exec(key)?.[1] ?? key);
+/** The default rule in "Clustering Redis Databases" of the Redis Cloud documentation. */
+const standardSlotOf = (key: string) => slotOf(/.*\{(.*)\}.*/s.exec(key)?.[1] ?? key);
 
 /** INFO is "not supported for scripts" in the command tables of Redis Cloud and Redis Software. */
 export const ENTERPRISE = { notInScripts: { INFO: 'ERR This Redis command is not allowed from script' } };
 
 /**
  * Redis Cloud and Azure Managed Redis reportedly leave `maxmemory` out of INFO, and Azure hides the address of a replica.
- * @type {Profile}
  */
-export const ENTERPRISE_INFO = {
+export const ENTERPRISE_INFO: Profile = {
   infoEdits: [
     ['\nmaxmemory:[^\n]*', ''],
     ['ip=[^,]*,port=%d+', 'ip=0.0.0.0,port=0'],
@@ -42,15 +47,15 @@ export const REDIS_6_0 = {
   notInScripts: { SET: 'ERR syntax error' },
 };
 
-/** Envoy's Redis proxy before it supported HELLO and TIME, with the commands that locks use. @type {Profile} */
-export const ENVOY = {
+/** Envoy's Redis proxy before it supported HELLO and TIME, with the commands that locks use. */
+export const ENVOY: Profile = {
   refuses: ([name = '', ...args]) => {
     if (/^(auth|ping|eval|evalsha|exists|get|set|del|h(?!ello)\w+|z\w+|pexpire|pttl)$/i.test(name)) return undefined;
     return args.length === 0 ? 'invalid request' : `unsupported command '${name}'`;
   },
 };
 
-/** The services that the manual lists as tested against their rules. @satisfies {Record<string, Profile>} */
+/** The services that the manual lists as tested against their rules. */
 export const PROFILES = {
   // Redis Cloud, Redis Enterprise, and Azure Managed Redis with the Enterprise clustering policy
   'a sharded endpoint': { slotOf, ...ENTERPRISE_INFO },
@@ -69,22 +74,24 @@ export const PROFILES = {
     shardsChannels: true,
     info: 'redis_version:7.1\r\nredis_mode:cluster\r\nrole:master\r\ncluster_enabled:1\r\n',
   },
-};
+} satisfies Record<string, Profile>;
 
 /** A single Redis behind a proxy that applies a service's rules. All data stays on that one server. */
 export class Service {
-  /** Maps the digest of each original script to that of the rewritten script. @type {Map<string, string>} */
-  #digests = new Map();
+  network: Network;
+  profile: Profile;
+  /** Maps the digest of each original script to that of the rewritten script. */
+  #digests = new Map<string, string>();
 
-  /** @param {Network} network @param {Profile} profile may be replaced while clients are connected */
-  constructor(network, profile) {
+  /** @param profile may be replaced while clients are connected */
+  constructor(network: Network, profile: Profile) {
     this.network = network;
     this.profile = profile;
     network.translator = () => eachCommand((command) => this.#translate(command));
   }
 
-  /** @param {number} port of a Redis that isn't in cluster mode @param {Profile} profile */
-  static async before(port, profile) {
+  /** @param port of a Redis that isn't in cluster mode */
+  static async before(port: number, profile: Profile) {
     return new Service(await Network.to(port), profile);
   }
 
@@ -97,11 +104,8 @@ export class Service {
   /**
    * Returns the command to send to the server instead. The service's own replies are also produced by the server, which
    * keeps all replies in order.
-   *
-   * @param {string[]} command
-   * @returns {string[]}
    */
-  #translate(command) {
+  #translate(command: string[]): string[] {
     const [name = '', first = '', ...rest] = command;
     const { clusterApi, shardsChannels, info, infoEdits, refuses } = this.profile;
     const refusal = refuses?.(command);
@@ -128,14 +132,13 @@ export class Service {
     }
   }
 
-  /** @param {string[]} keys */
-  #refusal(keys) {
+  #refusal(keys: string[]) {
     const slots = new Set(keys.map((key) => this.profile.slotOf?.(key)));
     return slots.size > 1 ? failure(this.profile.crossSlot ?? CROSSSLOT) : undefined;
   }
 
-  /** Prepends the service's rules to a script. Assumes that no inbox shares a lock's slot. @param {string} lua */
-  #restrict(lua) {
+  /** Prepends the service's rules to a script. Assumes that no inbox shares a lock's slot. */
+  #restrict(lua: string) {
     const { notInScripts, shardsChannels } = this.profile;
     const refused = Object.entries({ ...notInScripts, ...(shardsChannels && { PUBLISH: OTHER_SLOT }) });
     const restricted = `local server, refused = redis, {${refused.map(([name, error]) => `${name} = '${error}'`).join()}}
@@ -153,18 +156,13 @@ const EDITED_INFO = `local info = redis.call('INFO', ARGV[1])
 for at = 2, #ARGV, 2 do info = info:gsub(ARGV[at], ARGV[at + 1]) end
 return info`;
 
-const answer = (/** @type {string} */ lua) => ['EVAL', `return ${lua}`, '0'];
-const failure = (/** @type {string} */ error) => [...answer('{err = ARGV[1]}'), error];
-const keysIn = (/** @type {string[]} */ [count, ...args]) => args.slice(0, Number(count));
-const digestOf = (/** @type {string} */ lua) => createHash('sha1').update(lua).digest('hex');
+const answer = (lua: string) => ['EVAL', `return ${lua}`, '0'];
+const failure = (error: string) => [...answer('{err = ARGV[1]}'), error];
+const keysIn = ([count, ...args]: string[]) => args.slice(0, Number(count));
+const digestOf = (lua: string) => createHash('sha1').update(lua).digest('hex');
 
-/**
- * Rewrites a stream of commands whose arguments are UTF-8.
- *
- * @param {(command: string[]) => string[]} translate
- * @returns {(chunk: Buffer) => Buffer}
- */
-function eachCommand(translate) {
+/** Rewrites a stream of commands whose arguments are UTF-8. */
+function eachCommand(translate: (command: string[]) => string[]): (chunk: Buffer) => Buffer {
   let pending = Buffer.alloc(0);
   return (chunk) => {
     pending = Buffer.concat([pending, chunk]);
@@ -178,8 +176,8 @@ function eachCommand(translate) {
   };
 }
 
-/** Undefined until a whole command has arrived. @param {Buffer} bytes */
-function firstCommand(bytes) {
+/** Undefined until a whole command has arrived. */
+function firstCommand(bytes: Buffer) {
   let at = 0;
   const header = () => {
     const [start, end] = [at + 1, bytes.indexOf('\r\n', at)];

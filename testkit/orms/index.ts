@@ -5,43 +5,49 @@ import { ORMS_FOLDER } from './installed.mjs';
 
 export { hasOrms } from './installed.mjs';
 
-/**
- * @typedef {(tx: any) => unknown} Work
- * @typedef {{ tx: unknown, commit: () => Promise<unknown>, rollBack: () => Promise<unknown> }} ByHand
- * @typedef {(url: string, namesLevel?: boolean) => Promise<Orm>} Connect On MySQL, its transactions ask for
- *   `READ COMMITTED`, unless `namesLevel` is false.
- * @typedef {object} Orm
- * @property {any} client what an application would provide
- * @property {any} root takes the place of `tx` outside a transaction
- * @property {(work: Work) => Promise<unknown>} transaction
- * @property {(tx: any, work: Work) => Promise<unknown>} [savepoint]
- * @property {() => Promise<ByHand>} [begin] begins a transaction without a callback
- * @property {(tx: any) => PromiseLike<number>} countInvoices
- * @property {(tx: any, number: number) => PromiseLike<unknown>} addInvoice
- * @property {(tx: any, name: string) => PromiseLike<unknown>} pay
- * @property {() => Promise<unknown>} close
- * @property {(options: object) => any} [clientWith] another client, with these default options for its transactions
- */
+type Work = (tx: any) => unknown;
 
-/** @param {string} name @param {string} [folder] @returns {any} */
-const required = (name, folder = '.') => createRequire(join(ORMS_FOLDER, folder, 'package.json'))(name);
+interface ByHand {
+  tx: unknown;
+  commit: () => Promise<unknown>;
+  rollBack: () => Promise<unknown>;
+}
 
-/** @param {string} name @param {string} [folder] @returns {Promise<any>} */
-export const imported = async (name, folder = '.') => (await import(join(ORMS_FOLDER, folder, 'load.mjs'))).load(name);
+/** On MySQL, its transactions ask for `READ COMMITTED`, unless `namesLevel` is false. */
+type Connect = (url: string, namesLevel?: boolean) => Promise<Orm>;
 
-/** @param {string} url */
-const isMysql = (url) => !url.startsWith('postgres');
+interface Orm {
+  /** What an application would provide. */
+  client: any;
+  /** Takes the place of `tx` outside a transaction. */
+  root: any;
+  transaction: (work: Work) => Promise<unknown>;
+  savepoint?: (tx: any, work: Work) => Promise<unknown>;
+  /** Begins a transaction without a callback. */
+  begin?: () => Promise<ByHand>;
+  countInvoices: (tx: any) => PromiseLike<number>;
+  addInvoice: (tx: any, number: number) => PromiseLike<unknown>;
+  pay: (tx: any, name: string) => PromiseLike<unknown>;
+  close: () => Promise<unknown>;
+  /** Another client, with these default options for its transactions. */
+  clientWith?: (options: object) => any;
+}
 
-/** The options of a transaction. @param {string} url @param {boolean} namesLevel */
-const optionsFor = (url, namesLevel, isolationLevel = 'read committed') =>
+const required = (name: string, folder = '.'): any => createRequire(join(ORMS_FOLDER, folder, 'package.json'))(name);
+
+export const imported = async (name: string, folder = '.'): Promise<any> =>
+  (await import(join(ORMS_FOLDER, folder, 'load.mjs'))).load(name);
+
+const isMysql = (url: string) => !url.startsWith('postgres');
+
+/** The options of a transaction. */
+const optionsFor = (url: string, namesLevel: boolean, isolationLevel = 'read committed') =>
   isMysql(url) && namesLevel ? { isolationLevel } : {};
 
-/** @param {any} tx @returns {ByHand} */
-const byHand = (tx) => ({ tx, commit: async () => tx.commit(), rollBack: async () => tx.rollback() });
+const byHand = (tx: any): ByHand => ({ tx, commit: async () => tx.commit(), rollBack: async () => tx.rollback() });
 
-/** @param {string} folder @returns {Connect} */
 const prisma =
-  (folder) =>
+  (folder: string): Connect =>
   async (url, namesLevel = true) => {
     class PrismaService extends required(`./${isMysql(url) ? 'mysql-' : ''}client/index.js`, folder).PrismaClient {}
     const { hostname: host, port, username: user, password, pathname } = new URL(url);
@@ -73,8 +79,7 @@ const prisma =
     };
   };
 
-/** @param {string} url @returns {Promise<Orm>} */
-async function prisma8(url) {
+async function prisma8(url: string): Promise<Orm> {
   const { contractFromJson } = await imported('@prisma/orm-postgres/static', 'prisma8');
   const { default: connect } = await imported('@prisma/orm-postgres/runtime', 'prisma8');
   // The tables weren't made by its migrations.
@@ -95,8 +100,8 @@ async function prisma8(url) {
   };
 }
 
-/** It's among the checkout's own packages. @type {Connect} */
-async function drizzle(url, namesLevel = true) {
+/** It's among the checkout's own packages. */
+async function drizzle(url: string, namesLevel = true): Promise<Orm> {
   const [driver, dialect] = isMysql(url) ? ['mysql2', 'mysql'] : ['node-postgres', 'pg'];
   // Drizzle sends invalid SQL for empty options.
   const options = isMysql(url) && namesLevel ? optionsFor(url, true) : undefined;
@@ -116,14 +121,13 @@ async function drizzle(url, namesLevel = true) {
   };
 }
 
-/** @type {Connect} */
-async function kysely(url, namesLevel = true) {
+async function kysely(url: string, namesLevel = true): Promise<Orm> {
   const { Kysely, MysqlDialect, PostgresDialect } = await imported('kysely');
   const dialect = isMysql(url)
     ? new MysqlDialect({ pool: required('mysql2').createPool(url) })
     : new PostgresDialect({ pool: new (required('pg').Pool)({ connectionString: url }) });
   const client = new Kysely({ dialect });
-  const withLevel = (/** @type {any} */ builder) =>
+  const withLevel = (builder: any) =>
     namesLevel ? builder.setIsolationLevel('read committed').setAccessMode('read write') : builder;
   return {
     client,
@@ -140,8 +144,7 @@ async function kysely(url, namesLevel = true) {
   };
 }
 
-/** @type {Connect} */
-async function knex(url, namesLevel = true) {
+async function knex(url: string, namesLevel = true): Promise<Orm> {
   const client = required('knex')({ client: isMysql(url) ? 'mysql2' : 'pg', connection: url, pool: { min: 0 } });
   return {
     client,
@@ -156,8 +159,7 @@ async function knex(url, namesLevel = true) {
   };
 }
 
-/** @type {Connect} */
-async function sequelize(url, namesLevel = true) {
+async function sequelize(url: string, namesLevel = true): Promise<Orm> {
   const options = () => optionsFor(url, namesLevel, 'READ COMMITTED');
   const { Sequelize, INTEGER, STRING } = required('sequelize');
   const define = { timestamps: false, freezeTableName: true };
@@ -179,8 +181,8 @@ async function sequelize(url, namesLevel = true) {
   };
 }
 
-/** Its writes wait for the flush before the commit. @type {Connect} */
-async function mikroOrm(clientUrl, namesLevel = true) {
+/** Its writes wait for the flush before the commit. */
+async function mikroOrm(clientUrl: string, namesLevel = true): Promise<Orm> {
   const { EntitySchema, MikroORM } = await imported(`@mikro-orm/${isMysql(clientUrl) ? 'mariadb' : 'postgresql'}`);
   const id = { type: 'number', primary: true };
   const Invoice = new EntitySchema({ name: 'Invoice', properties: { id, number: { type: 'number' } } });
@@ -205,8 +207,7 @@ async function mikroOrm(clientUrl, namesLevel = true) {
   };
 }
 
-/** @param {string} url @returns {Promise<Orm>} */
-async function mongoose(url) {
+async function mongoose(url: string): Promise<Orm> {
   const { createConnection, Schema } = required('mongoose');
   const client = await createConnection(url).asPromise();
   const Invoice = client.model('invoice', new Schema({ number: Number }), 'invoice');

@@ -1,16 +1,12 @@
+import type { ResultSetHeader } from 'mysql2';
 import { createPool } from 'mysql2/promise';
+import type { Cleanup } from '../cleanup.ts';
 import { queryServer } from '../servers/given-servers.ts';
 
-/** @typedef {Awaited<ReturnType<typeof createDatabase>>} Database */
+export type Database = Awaited<ReturnType<typeof createDatabase>>;
 
-/**
- * Creates a separate database for a sale. Whoever provides the server removes it.
- *
- * @param {string} serverUrl
- * @param {string} name
- * @param {import('../cleanup.ts').Cleanup} cleanup
- */
-export async function createDatabase(serverUrl, name, cleanup) {
+/** Creates a separate database for a sale. Whoever provides the server removes it. */
+export async function createDatabase(serverUrl: string, name: string, cleanup: Cleanup) {
   const url = new URL(`/${name}`, serverUrl).href;
   await queryServer(url, `CREATE DATABASE ${name}`);
   // Use a pool, because a single connection wouldn't survive a server restart.
@@ -20,10 +16,9 @@ export async function createDatabase(serverUrl, name, cleanup) {
   return {
     url,
 
-    /** @param {string} sql @returns {Promise<any[]>} */
-    async rows(sql) {
+    async rows(sql: string): Promise<any[]> {
       const [rows] = await connections.query(sql);
-      return /** @type {any[]} */ (rows);
+      return rows as any[];
     },
 
     /** Drops the last safeguard, the unique index on user and voucher. Call it after a node has created the tables. */
@@ -31,17 +26,19 @@ export async function createDatabase(serverUrl, name, cleanup) {
       await connections.query('ALTER TABLE voucher_order DROP INDEX one_order_a_user');
     },
 
-    /** @param {number} stock of the new voucher, which is on sale immediately @returns the voucher's ID */
-    async newVoucher(stock) {
+    /**
+     * @param stock of the new voucher, which is on sale immediately
+     * @returns the voucher's ID
+     */
+    async newVoucher(stock: number) {
       const [result] = await connections.query(
         'INSERT INTO seckill_voucher (total, stock, begin, end) VALUES (?, ?, UTC_TIMESTAMP() - INTERVAL 1 DAY, UTC_TIMESTAMP() + INTERVAL 1 DAY)',
         [stock, stock],
       );
-      return /** @type {import('mysql2').ResultSetHeader} */ (result).insertId;
+      return (result as ResultSetHeader).insertId;
     },
 
-    /** @param {number} voucherId @returns {Promise<{ stockLeft: number, orders: number, users: number }>} */
-    async soldOf(voucherId) {
+    async soldOf(voucherId: number): Promise<{ stockLeft: number; orders: number; users: number }> {
       const [rows] = await connections.query(
         `SELECT stock AS stockLeft,
           (SELECT COUNT(buyerId) FROM voucher_order WHERE voucherId = voucher.id) AS orders,
@@ -49,7 +46,7 @@ export async function createDatabase(serverUrl, name, cleanup) {
         FROM seckill_voucher AS voucher WHERE id = ?`,
         [voucherId],
       );
-      return /** @type {any[]} */ (rows)[0];
+      return (rows as any[])[0];
     },
   };
 }

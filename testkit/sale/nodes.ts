@@ -1,20 +1,21 @@
-import { startNode } from './node.ts';
+import type { Cleanup } from '../cleanup.ts';
+import { startNode, type SaleNode } from './node.ts';
 
 /** Several nodes of the app. There is no load balancer: the caller picks a node. */
 export class Nodes {
-  /** @param {import('./node.ts').SaleNode[]} all each of them may be killed, paused, and started again */
-  constructor(all) {
+  all: SaleNode[];
+
+  /** @param all each of them may be killed, paused, and started again */
+  constructor(all: SaleNode[]) {
     this.all = all;
   }
 
   /**
    * Starts the nodes in parallel, and returns when all are listening.
    *
-   * @param {number} count
-   * @param {NodeJS.ProcessEnv} env added to `process.env`
-   * @param {import('../cleanup.ts').Cleanup} cleanup
+   * @param env added to `process.env`
    */
-  static async start(count, env, cleanup) {
+  static async start(count: number, env: NodeJS.ProcessEnv, cleanup: Cleanup) {
     const starting = Array.from({ length: count }, async (_, index) => {
       const node = await startNode(`node-${index + 1}`, env);
       cleanup.add(() => node.stop());

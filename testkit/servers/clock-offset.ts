@@ -5,9 +5,9 @@ import { findFaketime } from './find-binary.mjs';
  * Returns the environment variables that offset a server's wall clock. The `faketime` wrapper isn't used, because the
  * spawned process must be the server itself.
  *
- * @param {string} offset such as `+30s`
+ * @param offset such as `+30s`
  */
-export function clockOffsetEnv(offset) {
+export function clockOffsetEnv(offset: string) {
   const library = findFaketime();
   if (!library) throw new Error('There is no libfaketime here: run npm run setup -- --test-servers');
   return {
@@ -22,8 +22,8 @@ export function clockOffsetEnv(offset) {
  * Deletes the shared memory and semaphore that libfaketime creates for programs that the server might start. The server
  * starts none, and would leak both files if killed.
  *
- * @param {number | undefined} pid of a running server
+ * @param pid of a running server
  */
-export function forgetSharedClock(pid) {
+export function forgetSharedClock(pid: number | undefined) {
   for (const name of [`faketime_shm_${pid}`, `sem.faketime_sem_${pid}`]) rmSync(`/dev/shm/${name}`, { force: true });
 }

@@ -15,7 +15,7 @@ const RESERVED_MS = 10 * 60_000;
  * reconnecting to a dead server eventually connects to itself, which stops the server from restarting. The port is
  * random, because processes that scan for the first free port would all find the same one.
  *
- * @param {number} [busOffset] also requires `port + busOffset` to be free
+ * @param busOffset also requires `port + busOffset` to be free
  */
 export async function freePort(busOffset = 0) {
   for (;;) {
@@ -24,12 +24,8 @@ export async function freePort(busOffset = 0) {
   }
 }
 
-/**
- * Reserves a TCP port by binding the UDP port of the same number, which only one socket can have.
- *
- * @param {number} port
- */
-async function claim(port) {
+/** Reserves a TCP port by binding the UDP port of the same number, which only one socket can have. */
+async function claim(port: number) {
   const reservation = createSocket('udp4').bind(port, '127.0.0.1').unref();
   try {
     await once(reservation, 'listening');
@@ -42,8 +38,7 @@ async function claim(port) {
   return isFree(port);
 }
 
-/** @param {number} port */
-async function isFree(port) {
+async function isFree(port: number) {
   const probe = createServer().listen(port, '127.0.0.1');
   try {
     await once(probe, 'listening');

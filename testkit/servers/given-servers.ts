@@ -1,5 +1,6 @@
 // The servers that REDIS_URL and DATABASE_URL name. They may hold someone's data.
 import { Redis } from 'ioredis';
+import type { RowDataPacket } from 'mysql2';
 import { createConnection } from 'mysql2/promise';
 import { addressOf, givenDatabaseUrl } from './given-urls.mjs';
 
@@ -11,13 +12,17 @@ export class GivenServerError extends Error {}
 /**
  * Names the given servers, and checks that they allow what the demo and the tests do.
  *
- * @param {object} options
- * @param {(line: string) => void} options.tell
- * @param {(serverUrl: string) => Promise<void>} options.tryDatabase creates a database as the command will
- * @returns {Promise<{ redisUrl?: string, databaseUrl?: string }>} a URL is missing if a private server is needed
+ * @returns a URL is missing if a private server is needed
  * @throws {GivenServerError}
  */
-export async function checkGivenServers({ tell, tryDatabase }) {
+export async function checkGivenServers({
+  tell,
+  tryDatabase,
+}: {
+  tell: (line: string) => void;
+  /** Creates a database as the command will. */
+  tryDatabase: (serverUrl: string) => Promise<void>;
+}): Promise<{ redisUrl?: string; databaseUrl?: string }> {
   const [redisUrl, databaseUrl] = [process.env.REDIS_URL || undefined, givenDatabaseUrl()];
   if (redisUrl) await check('REDIS_URL', redisUrl, tryRedis, tell);
   if (databaseUrl) await check('DATABASE_URL', databaseUrl, tryDatabase, tell);
@@ -25,13 +30,12 @@ export async function checkGivenServers({ tell, tryDatabase }) {
   return { redisUrl, databaseUrl };
 }
 
-/**
- * @param {string} variable
- * @param {string} url
- * @param {(url: string) => Promise<void>} attempt
- * @param {(line: string) => void} tell
- */
-async function check(variable, url, attempt, tell) {
+async function check(
+  variable: string,
+  url: string,
+  attempt: (url: string) => Promise<void>,
+  tell: (line: string) => void,
+) {
   try {
     tell(`Using the server at ${addressOf(url)}, from ${variable}.`);
     await attempt(url);
@@ -40,15 +44,14 @@ async function check(variable, url, attempt, tell) {
   }
 }
 
-/** @param {string} problem @param {unknown} error of a driver @param {string} remedy */
-export function explain(problem, error, remedy) {
+/** @param error of a driver */
+export function explain(problem: string, error: unknown, remedy: string) {
   // Without a cause, because a driver's error may hold the password.
-  const { message, code } = /** @type {NodeJS.ErrnoException} */ (error);
+  const { message, code } = error as NodeJS.ErrnoException;
   return new GivenServerError(`${problem}: ${(message || String(code)).replace(/\.$/, '')}. ${remedy}.`);
 }
 
-/** @param {string} url */
-async function tryRedis(url) {
+async function tryRedis(url: string) {
   if (!/^(rediss?:|\/)/.test(url)) throw new Error("it doesn't start with redis:// or rediss://");
   await withRedis(url, (redis) => redis.ping());
 }
@@ -56,10 +59,9 @@ async function tryRedis(url) {
 /**
  * Deletes the keys that contain `name`. It may be anywhere in a key, because a fence's key begins with a brace.
  *
- * @param {string} redisUrl
- * @param {string} name unique to this run
+ * @param name unique to this run
  */
-export async function deleteKeys(redisUrl, name) {
+export async function deleteKeys(redisUrl: string, name: string) {
   await withRedis(redisUrl, async (redis) => {
     for await (const keys of redis.scanBufferStream({ match: `*${name}*`, count: 1_000 })) {
       if (keys.length > 0) await redis.unlink(keys);
@@ -70,10 +72,9 @@ export async function deleteKeys(redisUrl, name) {
 /**
  * Drops the databases whose names start with `name`.
  *
- * @param {string} serverUrl
- * @param {string} name unique to this run
+ * @param name unique to this run
  */
-export async function dropDatabases(serverUrl, name) {
+export async function dropDatabases(serverUrl: string, name: string) {
   for (const { found } of await queryServer(
     serverUrl,
     'SELECT schema_name AS found FROM information_schema.schemata',
@@ -82,8 +83,7 @@ export async function dropDatabases(serverUrl, name) {
   }
 }
 
-/** @param {string} url @param {(redis: Redis) => Promise<unknown>} work */
-async function withRedis(url, work) {
+async function withRedis(url: string, work: (redis: Redis) => Promise<unknown>) {
   const limits = { connectTimeout: TIMEOUT_MS, commandTimeout: TIMEOUT_MS, disconnectTimeout: 50 };
   const redis = new Redis(url, { ...limits, retryStrategy: null });
   try {
@@ -98,18 +98,12 @@ async function withRedis(url, work) {
   }
 }
 
-/**
- * Runs a statement without opening the database that the URL names.
- *
- * @param {string} serverUrl
- * @param {string} sql
- * @returns {Promise<import('mysql2').RowDataPacket[]>}
- */
-export async function queryServer(serverUrl, sql) {
+/** Runs a statement without opening the database that the URL names. */
+export async function queryServer(serverUrl: string, sql: string): Promise<RowDataPacket[]> {
   const uri = Object.assign(new URL(serverUrl), { pathname: '/' }).href;
   const connection = await createConnection({ uri, connectTimeout: TIMEOUT_MS });
   try {
-    return /** @type {import('mysql2').RowDataPacket[]} */ ((await connection.query(sql))[0]);
+    return (await connection.query(sql))[0] as RowDataPacket[];
   } finally {
     await connection.end();
   }

@@ -7,8 +7,7 @@ export class KvrocksServer extends ServerProcess {
     return `redis://127.0.0.1:${this.port}`;
   }
 
-  /** @override */
-  command() {
+  override command() {
     const program = findKvrocks();
     if (!program) throw new Error('There is no kvrocks here: run npm run setup -- --test-servers');
     return {

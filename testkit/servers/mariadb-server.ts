@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { findMariadb } from './find-binary.mjs';
+import { findMariadb, type MariadbBinaries } from './find-binary.mjs';
 import { run } from '../run.mjs';
 import { ServerProcess, startServer, userArgs } from './server-process.ts';
 
@@ -13,12 +13,12 @@ export class MariadbServer extends ServerProcess {
   #durable;
   #args;
 
-  /**
-   * @param {import('./find-binary.mjs').MariadbBinaries} binaries
-   * @param {number} port
-   * @param {{ durable?: boolean, args?: string[] }} [options] see {@link startMariadb}
-   */
-  constructor(binaries, port, { durable = false, args = [] } = {}) {
+  /** @param options see {@link startMariadb} */
+  constructor(
+    binaries: MariadbBinaries,
+    port: number,
+    { durable = false, args = [] }: { durable?: boolean; args?: string[] } = {},
+  ) {
     super(port);
     this.#binaries = binaries;
     this.#durable = durable;
@@ -35,8 +35,7 @@ export class MariadbServer extends ServerProcess {
     return ['--no-defaults', ...folders, ...userArgs];
   }
 
-  /** @override */
-  async start() {
+  override async start() {
     if (!existsSync(join(this.directory, 'data'))) await this.#fill();
     await super.start();
   }
@@ -54,8 +53,7 @@ export class MariadbServer extends ServerProcess {
     }
   }
 
-  /** @override */
-  command() {
+  override command() {
     return {
       program: this.#binaries.server,
       args: [
@@ -82,10 +80,10 @@ export class MariadbServer extends ServerProcess {
 /**
  * Starts a private MariaDB with the empty database `flash_sale`, and returns when it accepts connections.
  *
- * @param {{ durable?: boolean, args?: string[] }} [options] `durable`: commits survive a crash, but writes are slower.
- *   `args`: extra server arguments, which override the defaults
+ * @param options `durable`: commits survive a crash, but writes are slower. `args`: extra server arguments, which
+ *   override the defaults
  */
-export function startMariadb(options) {
+export function startMariadb(options?: { durable?: boolean; args?: string[] }) {
   const binaries = findMariadb();
   if (!binaries) throw new Error('There is no mariadbd (or mysqld) here: run npm run setup');
   return startServer((port) => new MariadbServer(binaries, port, options));

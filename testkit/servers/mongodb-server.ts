@@ -8,8 +8,7 @@ export class MongodbServer extends ServerProcess {
     return `mongodb://127.0.0.1:${this.port}/test?directConnection=true`;
   }
 
-  /** @override */
-  command() {
+  override command() {
     const program = findMongodb();
     if (!program) throw new Error('There is no mongod here: run npm run setup -- --test-servers');
     const address = ['--port', String(this.port), '--bind_ip', '127.0.0.1', '--nounixsocket'];

@@ -12,11 +12,8 @@ const uid = process.getuid?.() === 0 ? 65_534 : undefined;
 export class PostgresServer extends ServerProcess {
   #programs;
 
-  /**
-   * @param {string} programs the folder of `postgres` and `initdb`
-   * @param {number} port
-   */
-  constructor(programs, port) {
+  /** @param programs the folder of `postgres` and `initdb` */
+  constructor(programs: string, port: number) {
     super(port);
     this.#programs = programs;
   }
@@ -25,8 +22,7 @@ export class PostgresServer extends ServerProcess {
     return `postgres://postgres@127.0.0.1:${this.port}/postgres`;
   }
 
-  /** @override */
-  async start() {
+  override async start() {
     if (!existsSync(join(this.directory, 'data'))) {
       if (uid !== undefined) await chown(this.directory, uid, uid);
       const args = ['--pgdata=data', '--username=postgres', '--auth=trust', '--no-sync', '--no-locale'];
@@ -35,8 +31,7 @@ export class PostgresServer extends ServerProcess {
     await super.start();
   }
 
-  /** @override */
-  command() {
+  override command() {
     return {
       program: join(this.#programs, 'postgres'),
       args: ['-D', 'data', '-p', String(this.port), '-h', '127.0.0.1', '-k', this.directory, '-F'],

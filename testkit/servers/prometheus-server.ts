@@ -3,19 +3,19 @@ import { join } from 'node:path';
 import { findPrometheus } from './find-binary.mjs';
 import { ServerProcess, startServer } from './server-process.ts';
 
-/**
- * @typedef {object} PrometheusOptions
- * @property {string} target the host and port of the app, whose `/metrics` is scraped five times a second
- * @property {string} rules the file of alerting rules
- */
+interface PrometheusOptions {
+  /** The host and port of the app, whose `/metrics` is scraped five times a second. */
+  target: string;
+  /** The file of alerting rules. */
+  rules: string;
+}
 
 /** A private Prometheus that scrapes one app. */
 export class PrometheusServer extends ServerProcess {
   #program;
   #options;
 
-  /** @param {string} program @param {number} port @param {PrometheusOptions} options */
-  constructor(program, port, options) {
+  constructor(program: string, port: number, options: PrometheusOptions) {
     super(port);
     this.#program = program;
     this.#options = options;
@@ -29,8 +29,7 @@ export class PrometheusServer extends ServerProcess {
     return join(this.directory, 'prometheus.json');
   }
 
-  /** @override */
-  async start() {
+  override async start() {
     const { target, rules } = this.#options;
     const config = {
       global: { scrape_interval: '200ms', scrape_timeout: '200ms', evaluation_interval: '1s' },
@@ -41,8 +40,7 @@ export class PrometheusServer extends ServerProcess {
     await super.start();
   }
 
-  /** @override */
-  command() {
+  override command() {
     return {
       program: this.#program,
       args: [
@@ -55,12 +53,8 @@ export class PrometheusServer extends ServerProcess {
   }
 }
 
-/**
- * Starts a private Prometheus, and returns when it answers.
- *
- * @param {PrometheusOptions} options
- */
-export function startPrometheus(options) {
+/** Starts a private Prometheus, and returns when it answers. */
+export function startPrometheus(options: PrometheusOptions) {
   const program = findPrometheus();
   if (!program) throw new Error('There is no prometheus here: run npm run setup -- --test-servers');
   return startServer((port) => new PrometheusServer(program, port, options));

@@ -8,13 +8,7 @@ export class RedisServer extends ServerProcess {
   #args;
   #clockOffset;
 
-  /**
-   * @param {string} program
-   * @param {number} port
-   * @param {string[]} args
-   * @param {string} [clockOffset]
-   */
-  constructor(program, port, args, clockOffset) {
+  constructor(program: string, port: number, args: string[], clockOffset?: string) {
     super(port);
     this.#program = program;
     this.#args = args;
@@ -25,8 +19,7 @@ export class RedisServer extends ServerProcess {
     return `redis://127.0.0.1:${this.port}`;
   }
 
-  /** @override */
-  command() {
+  override command() {
     const own = `--port ${this.port} --bind 127.0.0.1 --appendonly no --daemonize no --maxmemory-policy noeviction`;
     return {
       program: this.#program,
@@ -36,30 +29,38 @@ export class RedisServer extends ServerProcess {
     };
   }
 
-  /** @override */
-  async start() {
+  override async start() {
     await super.start();
     if (this.#clockOffset !== undefined) forgetSharedClock(this.pid);
   }
 }
 
-/**
- * @typedef {object} StartRedisOptions
- * @property {string[]} [args] extra `redis-server` arguments, which override the defaults. Don't change the logging:
- *   readiness is detected from the log
- * @property {number} [port] default: a free one
- * @property {number} [busOffset] for a Cluster node, the offset of the bus port from `port`
- * @property {string} [program] another server binary, such as `findValkeyServer()`
- * @property {string} [clockOffset] shifts the wall clock, such as `+30s`, but not the monotonic clock. For
- *   `redis-server` only: Valkey would mix memory from two allocators
- */
+export interface StartRedisOptions {
+  /**
+   * Extra `redis-server` arguments, which override the defaults. Don't change the logging: readiness is detected from
+   * the log.
+   */
+  args?: string[];
+  /** Default: a free one. */
+  port?: number;
+  /** For a Cluster node, the offset of the bus port from `port`. */
+  busOffset?: number;
+  /** Another server binary, such as `findValkeyServer()`. */
+  program?: string;
+  /**
+   * Shifts the wall clock, such as `+30s`, but not the monotonic clock. For `redis-server` only: Valkey would mix
+   * memory from two allocators.
+   */
+  clockOffset?: string;
+}
 
-/**
- * Starts a private Redis and returns when it accepts commands.
- *
- * @param {StartRedisOptions} [options]
- */
-export async function startRedis({ args = [], program = findRedisServer(), clockOffset, ...ports } = {}) {
+/** Starts a private Redis and returns when it accepts commands. */
+export async function startRedis({
+  args = [],
+  program = findRedisServer(),
+  clockOffset,
+  ...ports
+}: StartRedisOptions = {}) {
   if (!program) throw new Error('There is no redis-server (or valkey-server) here: run npm run setup');
   return startServer((port) => new RedisServer(program, port, args, clockOffset), ports);
 }

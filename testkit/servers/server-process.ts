@@ -18,14 +18,13 @@ export const userArgs = process.getuid?.() === 0 ? ['--user=root'] : [];
  * this process is killed. A running server doesn't keep this process alive.
  */
 export class ServerProcess {
-  /** @type {Child | undefined} */
-  #child;
-  /** @type {Promise<void> | undefined} */
-  #stopping;
+  port: number;
+  directory;
+  #child: Child | undefined;
+  #stopping: Promise<void> | undefined;
   #janitor;
 
-  /** @param {number} port */
-  constructor(port) {
+  constructor(port: number) {
     this.port = port;
     // Keep the path short: socket paths are limited to about 100 characters, and macOS's temp folder uses half.
     this.directory = mkdtempSync(join(tmpdir().length < 60 ? tmpdir() : '/tmp', 'redis-lock-'));
@@ -50,11 +49,9 @@ export class ServerProcess {
   /**
    * Returns the command that starts the server, and the output that signals readiness.
    *
-   * @protected
-   * @returns {{ program: string, args: string[], ready: RegExp, env?: NodeJS.ProcessEnv, uid?: number }} `env` is added
-   *   to `process.env`
+   * @returns `env` is added to `process.env`
    */
-  command() {
+  protected command(): { program: string; args: string[]; ready: RegExp; env?: NodeJS.ProcessEnv; uid?: number } {
     throw new Error('Not implemented');
   }
 
@@ -90,9 +87,9 @@ export class ServerProcess {
   /**
    * Stops the server gracefully and waits for it to exit. Keeps the port and the folder: see `start`.
    *
-   * @param {number} [withinMs] the grace period before SIGKILL
+   * @param withinMs the grace period before SIGKILL
    */
-  async end(withinMs = endsWithinMs) {
+  async end(withinMs: number = endsWithinMs) {
     await this.#child?.stop(withinMs);
   }
 
@@ -121,13 +118,12 @@ export class ServerProcess {
 /**
  * Starts a server on a free port. Retries on a new port if another process binds it first.
  *
- * @template {ServerProcess} T
- * @param {(port: number) => T} create
- * @param {{ port?: number, busOffset?: number }} [options] `port`: use only this port; `busOffset`: see
- *   {@link freePort}
- * @returns {Promise<T>}
+ * @param options `port`: use only this port; `busOffset`: see {@link freePort}
  */
-export async function startServer(create, { port, busOffset } = {}) {
+export async function startServer<T extends ServerProcess>(
+  create: (port: number) => T,
+  { port, busOffset }: { port?: number; busOffset?: number } = {},
+): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     const server = create(port ?? (await freePort(busOffset)));
     try {

@@ -6,15 +6,17 @@ import { freePort } from './free-port.ts';
 import { ServerProcess, startServer } from './server-process.ts';
 import { until } from '../until.ts';
 
-/** @typedef {{ redisPort: number, password?: string }} TwemproxyOptions */
+interface TwemproxyOptions {
+  redisPort: number;
+  password?: string;
+}
 
 /** A private twemproxy in front of one Redis. */
 export class TwemproxyServer extends ServerProcess {
   #options;
   #statsPort = 0;
 
-  /** @param {number} port @param {TwemproxyOptions} options */
-  constructor(port, options) {
+  constructor(port: number, options: TwemproxyOptions) {
     super(port);
     this.#options = options;
   }
@@ -23,8 +25,7 @@ export class TwemproxyServer extends ServerProcess {
     return join(this.directory, 'twemproxy.yml');
   }
 
-  /** @override */
-  async start() {
+  override async start() {
     const { redisPort, password } = this.#options;
     const pool = [
       `listen: 127.0.0.1:${this.port}`,
@@ -40,8 +41,7 @@ export class TwemproxyServer extends ServerProcess {
     await until('twemproxy listens', async () => accepts(this.port));
   }
 
-  /** @override */
-  command() {
+  override command() {
     const program = findTwemproxy();
     if (!program) throw new Error('There is no nutcracker here: run npm run setup -- --test-servers');
     return {
@@ -52,8 +52,7 @@ export class TwemproxyServer extends ServerProcess {
   }
 }
 
-/** @param {number} port @returns {Promise<boolean>} */
-function accepts(port) {
+function accepts(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1', () => {
       socket.destroy();
@@ -62,7 +61,7 @@ function accepts(port) {
   });
 }
 
-/** Starts a private twemproxy, and returns when it accepts commands. @param {TwemproxyOptions} options */
-export function startTwemproxy(options) {
+/** Starts a private twemproxy, and returns when it accepts commands. */
+export function startTwemproxy(options: TwemproxyOptions) {
   return startServer((port) => new TwemproxyServer(port, options));
 }

@@ -1,22 +1,20 @@
 import { clientOf, holdersOn, shareOn, waitersOn } from './key-state.ts';
 import { KnownLimits } from './known-limits.ts';
-
-/**
- * @typedef {import('./world/world.ts').Node} Node
- * @typedef {import('./redis/server.ts').RedisServer} Server
- */
+import type { RedisServer as Server } from './redis/server.ts';
+import type { Node, World } from './world/world.ts';
 
 /** What a fault may leave behind, and for how long, according to docs/guarantees.md. */
 export class Aftermath {
-  /** When the latest fault of each server ends, as far as is known, in ms of true time. @type {number[]} */
-  #endsAt = [];
-  /** Every process so far, by the name of its client in Redis. @type {Map<string, Node>} */
-  nodes = new Map();
-  /** For each process that has closed its client, the servers that it couldn't use then, by index. @type {Map<Node, boolean[]>} */
-  #cutOff = new Map();
+  /** When the latest fault of each server ends, as far as is known, in ms of true time. */
+  #endsAt: number[] = [];
+  /** Every process so far, by the name of its client in Redis. */
+  nodes = new Map<string, Node>();
+  world: World;
+  limits: KnownLimits;
+  /** For each process that has closed its client, the servers that it couldn't use then, by index. */
+  #cutOff = new Map<Node, boolean[]>();
 
-  /** @param {import('./world/world.ts').World} world */
-  constructor(world) {
+  constructor(world: World) {
     this.world = world;
     this.limits = new KnownLimits(world);
   }
@@ -51,8 +49,7 @@ export class Aftermath {
     return this.healthy.length < this.world.servers.length;
   }
 
-  /** @param {Node} node */
-  closed(node) {
+  closed(node: Node) {
     // Without a majority, Redlock sends no release at all.
     const usable = this.isRecovering ? [] : this.healthy;
     this.#cutOff.set(
@@ -64,10 +61,8 @@ export class Aftermath {
   /**
    * The holders on a server. One may outlive its caller if its process is dead, or it's a known limit, but not for longer
    * than its last lease or its grant lasts.
-   *
-   * @param {Server} server
    */
-  holdersOn(server) {
+  holdersOn(server: Server) {
     server.tick(this.world.scheduler.now);
     return holdersOn(server).map((holder) => {
       const isDead = this.#isDead(server, holder.member) && !this.limits.mustSkip(holder.member);
@@ -76,14 +71,13 @@ export class Aftermath {
     });
   }
 
-  /** The share of a dead waiter at the head of the queue, which is skipped only once there's room. @param {Server} server */
-  deadHeadOn(server) {
+  /** The share of a dead waiter at the head of the queue, which is skipped only once there's room. */
+  deadHeadOn(server: Server) {
     const [head = ''] = waitersOn(server);
     return this.#isDead(server, head) || this.limits.excusesEntry(server, head) ? shareOn(server, head) : undefined;
   }
 
-  /** @param {Server} server @param {string} member */
-  #isDead(server, member) {
+  #isDead(server: Server, member: string) {
     const node = this.nodes.get(clientOf(member));
     if (!node) return false;
     return !node.machine.isAlive || this.#cutOff.get(node)?.[this.world.servers.indexOf(server)] === true;

@@ -1,24 +1,24 @@
+import type { LockError, LockHandle } from 'nestjs-redis-lock';
 import { OPERATIONS } from './operations.ts';
-import { ALONE, describe, handleLeasedAt, isStillOurs, Violation } from './ledger.ts';
+import { ALONE, describe, handleLeasedAt, isStillOurs, Violation, type Section } from './ledger.ts';
 import { EVENT } from './events.ts';
+import type { Node, World } from './world/world.ts';
 
-/**
- * @typedef {import('./world/world.ts').World} World
- * @typedef {import('./world/world.ts').Node} Node
- * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
- * @typedef {Pick<import('./ledger.ts').Section, 'permits' | 'limit' | 'isEntered'>} Share
- */
+export type Share = Pick<Section, 'permits' | 'limit' | 'isEntered'>;
 
 /** How long callers wait, in ms. */
 export const WAITS = [50, 500, 5_000, 5_000, 30_000];
 
 /** One caller in a process. It acquires locks one after another and works while holding them. */
 export class Caller {
-  /** A lock that a listener has released during the work. @type {LockHandle | undefined} */
-  releasedEarly;
+  /** A lock that a listener has released during the work. */
+  releasedEarly: LockHandle | undefined;
+  world: World;
+  node: Node;
+  name: string;
+  random;
 
-  /** @param {World} world @param {Node} node @param {string} name */
-  constructor(world, node, name) {
+  constructor(world: World, node: Node, name: string) {
     this.world = world;
     this.node = node;
     this.name = name;
@@ -40,8 +40,8 @@ export class Caller {
     node.busy.delete(this.name);
   }
 
-  /** Runs an action that may reject, and returns whether it succeeded. @param {() => Promise<void>} act */
-  async do(act) {
+  /** Runs an action that may reject, and returns whether it succeeded. */
+  async do(act: () => Promise<void>) {
     const calledAt = this.world.scheduler.now;
     try {
       await act();
@@ -57,8 +57,8 @@ export class Caller {
     return !this.world.nodes.includes(this.node);
   }
 
-  /** @param {unknown} error @param {number} calledAt in ms of true time */
-  #refused(error, calledAt) {
+  /** @param calledAt in ms of true time */
+  #refused(error: unknown, calledAt: number) {
     const { world } = this;
     const { isLockError } = world.library;
     const isKnown = isLockError(error) && error.code !== 'LOCK_ARGUMENT';
@@ -74,8 +74,8 @@ export class Caller {
     }
   }
 
-  /** @param {import('nestjs-redis-lock').LockError} error @param {number} calledAt in ms of true time */
-  #lacksCause({ code, key, message }, calledAt) {
+  /** @param calledAt in ms of true time */
+  #lacksCause({ code, key, message }: LockError, calledAt: number) {
     const { recovery, ledger, isClosing } = this.world;
     // A client that closes also cuts off the commands that it doesn't wait for, such as a forced release.
     if (this.isGone || isClosing) return false;
@@ -96,19 +96,12 @@ export class Caller {
     return this.world.sleep(this.random() * (this.world.plan.aimed?.paceMs ?? 3));
   }
 
-  /** @template T @param {readonly T[]} all @returns {T} */
-  any(all) {
-    return /** @type {T} */ (all[Math.floor(this.random() * all.length)]);
+  any<T>(all: readonly T[]): T {
+    return all[Math.floor(this.random() * all.length)] as T;
   }
 
-  /**
-   * Works under a lock, and releases it.
-   *
-   * @param {Promise<LockHandle | null>} acquiring
-   * @param {Share} [share]
-   * @param {(lock: LockHandle) => Promise<unknown>} [work]
-   */
-  async hold(acquiring, share, work) {
+  /** Works under a lock, and releases it. */
+  async hold(acquiring: Promise<LockHandle | null>, share?: Share, work?: (lock: LockHandle) => Promise<unknown>) {
     const lock = await acquiring;
     if (!lock) return;
     try {
@@ -118,14 +111,8 @@ export class Caller {
     }
   }
 
-  /**
-   * Runs a critical section and records it in the ledger.
-   *
-   * @param {LockHandle} lock
-   * @param {Share} [share]
-   * @param {(lock: LockHandle) => Promise<unknown>} [work]
-   */
-  async criticalSection(lock, share = ALONE, work) {
+  /** Runs a critical section and records it in the ledger. */
+  async criticalSection(lock: LockHandle, share: Share = ALONE, work?: (lock: LockHandle) => Promise<unknown>) {
     const { world, name } = this;
     const { machine, plan } = world;
     const isHeld = () => lock !== this.releasedEarly && isStillOurs(lock);

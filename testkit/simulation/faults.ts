@@ -2,13 +2,11 @@ import { RedisServer } from './redis/server.ts';
 import { tamper } from './tampering.ts';
 import { PHASE } from './world/scheduler.ts';
 import { EVENT } from './events.ts';
+import type { Fault } from './plan.ts';
+import type { Node, World } from './world/world.ts';
 
-/**
- * @typedef {import('./world/world.ts').World} World
- * @typedef {import('./world/world.ts').Node} Node
- * @typedef {import('./plan.ts').Fault} Fault
- * @typedef {(world: World, fault: Fault) => string} Inject injects a fault and returns its description
- */
+/** Injects a fault and returns its description. */
+type Inject = (world: World, fault: Fault) => string;
 
 /** The maximum duration or clock step of each fault, in ms. */
 export const LONGEST = {
@@ -26,8 +24,7 @@ export const LONGEST = {
 /** The longest delay before a dead node is replaced, in ms. */
 const AWAY_MS = 2_000;
 
-/** @type {Record<Fault['kind'], Inject>} */
-const FAULTS = {
+const FAULTS: Record<Fault['kind'], Inject> = {
   stop(world, { pick, share }) {
     const { machine } = nodeOf(world, pick);
     if (machine.stoppedUntil > world.scheduler.now) return `${machine.name} is stopped already`;
@@ -155,8 +152,7 @@ const FAULTS = {
   },
 };
 
-/** @param {World} world */
-export function inject(world) {
+export function inject(world: World) {
   for (const fault of world.plan.faults) {
     later(world, fault.at, () => {
       if (world.isOver || world.nodes.length === 0) return;
@@ -167,25 +163,24 @@ export function inject(world) {
   }
 }
 
-/** Ends the network's delays and stalls. @param {World} world */
-export function heal(world) {
+/** Ends the network's delays and stalls. */
+export function heal(world: World) {
   world.network.slow = { share: 0, ms: 0 };
   world.network.lateGrants = 0;
   for (const line of world.network.lines) line.heldUntil = 0;
 }
 
-/** @param {World} world @param {number} delayMs @param {() => void} callback */
-export function later({ scheduler, environment }, delayMs, callback) {
+export function later({ scheduler, environment }: World, delayMs: number, callback: () => void) {
   scheduler.schedule(environment, PHASE.arrival, scheduler.now + delayMs, callback);
 }
 
-/** How long a deployment or an outage takes at most, in ms: several ticks. @param {World} world */
-function longAbsence({ plan }) {
+/** How long a deployment or an outage takes at most, in ms: several ticks. */
+function longAbsence({ plan }: World) {
   return 3 * (plan.task?.period ?? AWAY_MS);
 }
 
-/** Closes a process's client, and starts another process. @param {World} world @param {Node} node */
-export function shutDown(world, node) {
+/** Closes a process's client, and starts another process. */
+export function shutDown(world: World, node: Node) {
   if (!world.nodes.includes(node)) return `${node.name} is shutting down already`;
   world.nodes.splice(world.nodes.indexOf(node), 1);
   world.leaving.push(node);
@@ -194,8 +189,7 @@ export function shutDown(world, node) {
   return `${node.name} shuts down`;
 }
 
-/** @param {World} world @param {RedisServer} server @param {number} downMs */
-export function restart(world, server, downMs) {
+export function restart(world: World, server: RedisServer, downMs: number) {
   if (!server.isUp) return `${server.machine.name} is down already`;
   goDown(world, server);
   server.scripts.clear();
@@ -203,29 +197,24 @@ export function restart(world, server, downMs) {
   return `${server.machine.name} goes down for ${ms(downMs)}, and keeps its data`;
 }
 
-/** @param {World} world @param {RedisServer} server */
-function goDown(world, server) {
+function goDown(world: World, server: RedisServer) {
   server.isUp = false;
   server.channels.clear();
   for (const line of world.network.lines) if (line.server === server) line.cut();
 }
 
-/** @param {World} world @param {number} pick @returns {Node} */
-function nodeOf({ nodes }, pick) {
-  return /** @type {Node} */ (nodes[Math.floor(pick * nodes.length)]);
+function nodeOf({ nodes }: World, pick: number): Node {
+  return nodes[Math.floor(pick * nodes.length)] as Node;
 }
 
-/** @param {World} world @param {number} pick @returns {RedisServer} */
-function serverOf({ servers }, pick) {
-  return /** @type {RedisServer} */ (servers[Math.floor(pick * servers.length)]);
+function serverOf({ servers }: World, pick: number): RedisServer {
+  return servers[Math.floor(pick * servers.length)] as RedisServer;
 }
 
-/** @param {World} world @param {Node} node */
-export function linesOf({ network }, { machine }) {
+export function linesOf({ network }: World, { machine }: Node) {
   return [...network.lines].filter((line) => line.machine === machine);
 }
 
-/** @param {number} duration */
-function ms(duration) {
+function ms(duration: number) {
   return `${duration.toFixed(0)} ms`;
 }

@@ -1,18 +1,19 @@
+import type { Hold } from '../../libs/redis-lock/src/engine/holding/hold.js';
+import type { LockEngine } from '../../libs/redis-lock/src/engine/lock-engine.js';
 import { Aftermath } from './aftermath.ts';
 import { KEY } from './key-state.ts';
 import { ALONE, Violation } from './ledger.ts';
 import { PHASE } from './world/scheduler.ts';
 import { coreOf } from './core-of.ts';
+import type { Node, World } from './world/world.ts';
 
-/**
- * @typedef {import('../../libs/redis-lock/src/engine/lock-engine.js').LockEngine} LockEngine
- *
- * @typedef {object} Turn a hold, with its cooldown or `keep`; times are in ms of true time
- * @property {import('../../libs/redis-lock/src/engine/holding/hold.js').Hold} hold
- * @property {LockEngine} engine
- * @property {number} beganAt
- * @property {number} [endedAt]
- */
+/** A hold, with its cooldown or `keep`; times are in ms of true time. */
+interface Turn {
+  hold: Hold;
+  engine: LockEngine;
+  beganAt: number;
+  endedAt?: number;
+}
 
 /** Plans with batches are long, so they're checked less often while all is well. */
 const CHECK_EVERY_MS = { usual: 10, batch: 250 };
@@ -26,8 +27,9 @@ const HAND_OVER_MS = 50;
 /** The longest delay of the default `backoff`. */
 const BACKOFF_MS = 1_000;
 
-/** A nested call that waits for its sibling has no outcome. @param {LockEngine[]} engines */
-const waitersOf = (engines) => engines.flatMap((engine) => [...engine['requests']]).filter(({ outcome }) => outcome);
+/** A nested call that waits for its sibling has no outcome. */
+const waitersOf = (engines: LockEngine[]) =>
+  engines.flatMap((engine) => [...engine['requests']]).filter(({ outcome }) => outcome);
 
 /**
  * Checks that, while nothing is wrong, no key lies free while callers wait for it. It looks into the engines, so that it
@@ -35,23 +37,21 @@ const waitersOf = (engines) => engines.flatMap((engine) => [...engine['requests'
  * checks that each lease is complete and has a caller, and resumes after each fault.
  */
 export class FreeKeyRule {
-  /** @type {LockEngine[]} */
-  #engines = [];
-  /** @type {Turn[]} */
-  #turns = [];
-  /** The members that have held a lock. @type {Set<string>} */
-  #holders = new Set();
-  /** Since when each key has had room for its waiters, without admitting one. @type {Map<string, number>} */
-  #freeSince = new Map();
+  world: World;
+  aftermath: Aftermath;
+  #engines: LockEngine[] = [];
+  #turns: Turn[] = [];
+  /** The members that have held a lock. */
+  #holders = new Set<string>();
+  /** Since when each key has had room for its waiters, without admitting one. */
+  #freeSince = new Map<string, number>();
 
-  /** @param {import('./world/world.ts').World} world */
-  constructor(world) {
+  constructor(world: World) {
     this.world = world;
     this.aftermath = new Aftermath(world);
   }
 
-  /** @param {import('./world/world.ts').Node} node */
-  watch(node) {
+  watch(node: Node) {
     if (!this.#applies) return;
     const { engine } = coreOf(node.client);
     this.aftermath.nodes.set(engine.instance, node);
@@ -128,7 +128,7 @@ export class FreeKeyRule {
     const { aftermath } = this;
     const healthy = this.#hasBatches ? aftermath.healthy : [];
     const majority = Math.floor(this.world.servers.length / 2) + 1;
-    const isUsed = (/** @type {string} */ member) => this.#turns.some(({ hold }) => hold.lease.member === member);
+    const isUsed = (member: string) => this.#turns.some(({ hold }) => hold.lease.member === member);
     const unused = healthy.map((server) => aftermath.holdersOn(server).filter(({ member }) => !isUsed(member)));
     const strays = unused.flat().filter(({ isExcused }) => !isExcused);
     const taken = unused.map((holders) => holders.reduce((sum, each) => sum + (each.isExcused ? each.permits : 0), 0));
@@ -140,8 +140,8 @@ export class FreeKeyRule {
     };
   }
 
-  /** When the waiters must know that a turn is over. @param {Turn} turn */
-  #endOf(turn) {
+  /** When the waiters must know that a turn is over. */
+  #endOf(turn: Turn) {
     const { link, minHoldMs, keepMs, settings } = turn.hold;
     if (link) return Infinity;
     turn.endedAt ??= this.world.scheduler.now;
@@ -153,8 +153,8 @@ export class FreeKeyRule {
     );
   }
 
-  /** How far a Redlock token was ahead of a majority's clocks, which puts off its cooldown, in ms. @param {Turn} turn */
-  #leadOf({ hold, beganAt }) {
+  /** How far a Redlock token was ahead of a majority's clocks, which puts off its cooldown, in ms. */
+  #leadOf({ hold, beganAt }: Turn) {
     const { plan, servers } = this.world;
     if (plan.topology !== 'redlock') return 0;
     const leads = servers.map(({ machine }) => hold.lease.token / 1_000 - machine.wallAt(beganAt));
@@ -164,10 +164,8 @@ export class FreeKeyRule {
   /**
    * How much longer a key may lie free on Redlock, in ms. A waiter backs off if it was refused in favour of a member that
    * got no majority either, and once more if a fault has cost it its hint. A vote waits for a server that is slow.
-   *
-   * @param {string} key
    */
-  #redlockDelayOf(key) {
+  #redlockDelayOf(key: string) {
     const { topology, aimed } = this.world.plan;
     if (topology !== 'redlock') return 0;
     const named = this.#engines.map((engine) => engine['queues'].find(key, undefined)?.diagnosis.holderFor()?.holder);
@@ -176,8 +174,8 @@ export class FreeKeyRule {
     return (isSplit ? roundMs : 0) + (this.#hasBatches ? roundMs : 0);
   }
 
-  /** How many permits of a key are in use. @param {string} key */
-  #taken(key) {
+  /** How many permits of a key are in use. */
+  #taken(key: string) {
     const turns = this.#turns.filter(({ hold }) => hold.key.text === key);
     return turns.reduce((sum, { hold }) => sum + (hold.lease.share ?? ALONE).permits, 0);
   }

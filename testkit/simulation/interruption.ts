@@ -1,27 +1,20 @@
+import type { LockHandle } from 'nestjs-redis-lock';
+import type { Caller } from './callers.ts';
 import { ALONE, Violation } from './ledger.ts';
 import { EVENT } from './events.ts';
-
-/**
- * @typedef {import('./callers.ts').Caller} Caller
- * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
- */
+import type { Request } from './operations.ts';
 
 const TTL_MS = 10_000;
 
 /** The longest interruption: well under half the lease, but longer than a grant lasts. */
 const INTERRUPTION_MS = 3_500;
 
-/**
- * Blocks or cuts off a holder, and checks that it keeps its lock. Only for plans with no other faults.
- *
- * @param {Caller} caller
- * @param {import('./operations.ts').Request} request
- */
-export async function survive(caller, { key, options: { wait } }) {
+/** Blocks or cuts off a holder, and checks that it keeps its lock. Only for plans with no other faults. */
+export async function survive(caller: Caller, { key, options: { wait } }: Request) {
   const { world, name, client, random } = caller;
   const { scheduler, network, machine } = world;
   const renew = random() < 0.7;
-  const work = async (/** @type {LockHandle} */ lock) => {
+  const work = async (lock: LockHandle) => {
     // Interrupt one caller at a time, or the interruptions would add up. Skip most holders, or the interruption would
     // always hit the first one, which acquired a free key.
     if (scheduler.now < world.interruptedUntil || random() < 0.9) return;

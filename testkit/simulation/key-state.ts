@@ -1,12 +1,12 @@
-/**
- * @typedef {import('./redis/server.ts').RedisServer} Server
- *
- * @typedef {object} Holder
- * @property {string} member
- * @property {number} token
- * @property {number} permits
- * @property {number} expiresAt in ms of the server's clock
- */
+import type { RedisServer as Server } from './redis/server.ts';
+
+export interface Holder {
+  member: string;
+  token: number;
+  permits: number;
+  /** In ms of the server's clock. */
+  expiresAt: number;
+}
 
 /** The only key of a plan with batches. */
 export const KEY = 'a';
@@ -16,8 +16,8 @@ export const FENCE = 'lock:fence';
 
 const LOCK = `lock:{${KEY}}`;
 
-/** A lock's holders on a server, also those of unconfirmed grants. @param {Server} server @returns {Holder[]} */
-export function holdersOn({ data }, lock = LOCK) {
+/** A lock's holders on a server, also those of unconfirmed grants. */
+export function holdersOn({ data }: Server, lock = LOCK): Holder[] {
   const { value, expiresAt = 0 } = data.entries.get(lock) ?? {};
   const fields =
     value instanceof Map
@@ -30,31 +30,31 @@ export function holdersOn({ data }, lock = LOCK) {
   });
 }
 
-/** The member of a plain lock's unconfirmed grant, even after its deadline. @param {Server} server @param {string} lock */
-export function grantedOn({ data }, lock) {
+/** The member of a plain lock's unconfirmed grant, even after its deadline. */
+export function grantedOn({ data }: Server, lock: string) {
   const { value } = data.entries.get(lock) ?? {};
   const fields = value instanceof Map && value.has('@until') ? [...value.keys()] : [];
   return fields.flatMap((field) => /^(.+)\/\d+$/.exec(field)?.[1] ?? []);
 }
 
-/** The entries of the key's queue, in order. A `!` marks a member whose inbox the server can't see. @param {Server} server */
-function queueOn({ data }, lock = LOCK) {
+/** The entries of the key's queue, in order. A `!` marks a member whose inbox the server can't see. */
+function queueOn({ data }: Server, lock = LOCK) {
   const { value } = data.entries.get(`${lock}:queue`) ?? {};
   return Array.isArray(value) ? value.map(({ member }) => member) : [];
 }
 
-/** The members in the key's queue, in order. @param {Server} server */
-export const waitersOn = (server, lock = LOCK) => queueOn(server, lock).map((entry) => entry.replace('!', ''));
+/** The members in the key's queue, in order. */
+export const waitersOn = (server: Server, lock = LOCK) => queueOn(server, lock).map((entry) => entry.replace('!', ''));
 
-/** Those of them of which the server knows that they don't listen. @param {Server} server */
-export const deafWaitersOn = (server) =>
+/** Those of them of which the server knows that they don't listen. */
+export const deafWaitersOn = (server: Server) =>
   queueOn(server).filter((entry) => !entry.endsWith('!') && server.listeners(`lock:inbox:${clientOf(entry)}`) === 0);
 
-/** The client of a member. @param {string} member */
-export const clientOf = (member) => member.replace(/#\d+$/, '');
+/** The client of a member. */
+export const clientOf = (member: string) => member.replace(/#\d+$/, '');
 
-/** The share that a waiter wants, unless the lock is a plain one. @param {Server} server @param {string} member */
-export function shareOn({ data }, member) {
+/** The share that a waiter wants, unless the lock is a plain one. */
+export function shareOn({ data }: Server, member: string) {
   const [permits = 0, limit] = (data.HGET(`${LOCK}:members`, member) || '').split(' ').map(Number);
   return limit ? { permits, limit } : undefined;
 }

@@ -1,55 +1,57 @@
 import { LONGEST } from './faults.ts';
-import { clientOf, deafWaitersOn, holdersOn, waitersOn } from './key-state.ts';
+import { clientOf, deafWaitersOn, holdersOn, waitersOn, type Holder } from './key-state.ts';
 import { TIMEOUT_MS } from './recovery-rules.ts';
+import type { RedisServer as Server } from './redis/server.ts';
+import type { Machine } from './world/machine.ts';
+import type { Command, Line } from './world/network.ts';
+import type { World } from './world/world.ts';
 
-/**
- * @typedef {import('./redis/server.ts').RedisServer} Server
- *
- * @typedef {object} LostGrant
- * @property {string} member
- * @property {number} token
- * @property {number} at in ms of true time
- * @property {boolean} isPassedOver whether its process has since asked for another of its waiters
- */
+interface LostGrant {
+  member: string;
+  token: number;
+  /** In ms of true time. */
+  at: number;
+  /** Whether its process has since asked for another of its waiters. */
+  isPassedOver: boolean;
+}
 
-/** A member on one server. @param {Server} server @param {string} member */
-const idOf = ({ machine }, member) => `${machine.name} ${member}`;
+/** A member on one server. */
+const idOf = ({ machine }: Server, member: string) => `${machine.name} ${member}`;
 
 /**
  * Recognizes the causes of a slow recovery that the manual admits to: a lost grant, a stale attempt, a failover,
  * a clock that is set back, and a release that a Redlock server refuses, or misses for lack of a script.
  */
 export class KnownLimits {
-  /** @type {LostGrant[]} */
-  #lostGrants = [];
-  /** The members whose release or undo has run, by `idOf`. @type {Set<string>} */
-  #released = new Set();
-  /** Those of them that a Redlock server has refused. @type {Set<string>} */
-  #refused = new Set();
-  /** The token of each member's latest release, by `idOf`. @type {Map<string, string | undefined>} */
-  #releasedTokens = new Map();
-  /** The members whose release has overtaken the write of its token, by `idOf`. @type {Set<string>} */
-  #overtaken = new Set();
-  /** The processes that have yet to resend a release with its script, by `idOf`. @type {Map<string, import('./world/machine.ts').Machine>} */
-  #resending = new Map();
-  /** When the lease that a stale attempt asked for ends, in ms of the server's clock. @type {Map<string, number>} */
-  #staleUntil = new Map();
-  /** The members that a failover has brought back, as holders or as waiters. @type {Set<string>} */
-  #revived = new Set();
-  /** The members that were known not to listen, when a script last found them in the queue. @type {Set<string>} */
-  #deaf = new Set();
-  /** `leaseEndOf` each member, by the server's index, which a failover keeps. @type {Map<string, number[]>} */
-  #leaseEnds = new Map();
-  /** When the latest of them ends in ms of true time, by `idOf`. @type {Map<string, number>} */
-  #trueEnds = new Map();
+  world: World;
+  #lostGrants: LostGrant[] = [];
+  /** The members whose release or undo has run, by `idOf`. */
+  #released = new Set<string>();
+  /** Those of them that a Redlock server has refused. */
+  #refused = new Set<string>();
+  /** The token of each member's latest release, by `idOf`. */
+  #releasedTokens = new Map<string, string | undefined>();
+  /** The members whose release has overtaken the write of its token, by `idOf`. */
+  #overtaken = new Set<string>();
+  /** The processes that have yet to resend a release with its script, by `idOf`. */
+  #resending = new Map<string, Machine>();
+  /** When the lease that a stale attempt asked for ends, in ms of the server's clock. */
+  #staleUntil = new Map<string, number>();
+  /** The members that a failover has brought back, as holders or as waiters. */
+  #revived = new Set<string>();
+  /** The members that were known not to listen, when a script last found them in the queue. */
+  #deaf = new Set<string>();
+  /** `leaseEndOf` each member, by the server's index, which a failover keeps. */
+  #leaseEnds = new Map<string, number[]>();
+  /** When the latest of them ends in ms of true time, by `idOf`. */
+  #trueEnds = new Map<string, number>();
 
-  /** @param {import('./world/world.ts').World} world */
-  constructor(world) {
+  constructor(world: World) {
     this.world = world;
   }
 
-  /** A published message is lost. @param {Server} server @param {string} message */
-  lose(server, message) {
+  /** A published message is lost. */
+  lose(server: Server, message: string) {
     // A Redlock's waiters need no hint, since they also retry with their backoff.
     if (this.world.plan.topology === 'redlock') return;
     this.world.network.trouble(server, 0);
@@ -58,14 +60,8 @@ export class KnownLimits {
     if (member) this.#lostGrants.push({ member, token: Number(token), at, isPassedOver: false });
   }
 
-  /**
-   * A script is about to run.
-   *
-   * @param {import('./world/network.ts').Line} line
-   * @param {string} script
-   * @param {import('./world/network.ts').Command} command
-   */
-  see({ isOpen, server, machine, clockLagMs }, script, { name: verb, args, sentAt }) {
+  /** A script is about to run. */
+  see({ isOpen, server, machine, clockLagMs }: Line, script: string, { name: verb, args, sentAt }: Command) {
     const { plan, scheduler, library } = this.world;
     const isRedlock = plan.topology === 'redlock';
     const { now } = scheduler;
@@ -108,16 +104,16 @@ export class KnownLimits {
     }
   }
 
-  /** A replica takes over, and has whoever has left its master since its copy. @param {Server} old @param {Server} next */
-  failOver(old, next) {
+  /** A replica takes over, and has whoever has left its master since its copy. */
+  failOver(old: Server, next: Server) {
     const [holders, waiters] = [holdersOn(old), waitersOn(old)];
     for (const { member, token } of holdersOn(next))
       if (!holders.some((holder) => holder.token === token)) this.#revived.add(member);
     for (const member of waitersOn(next)) if (!waiters.includes(member)) this.#revived.add(member);
   }
 
-  /** Whether a holder may have no caller. @param {Server} server @param {import('./key-state.ts').Holder} holder */
-  excusesHolder(server, { member, token, expiresAt }) {
+  /** Whether a holder may have no caller. */
+  excusesHolder(server: Server, { member, token, expiresAt }: Holder) {
     const lapsedBefore = this.world.scheduler.now - this.world.library.port.GRANT_CONFIRM_MS;
     // A release is resent for one lease, which a clock that was set back outlasts.
     const isOverdue = this.world.scheduler.now > (this.#trueEnds.get(idOf(server, member)) ?? Infinity);
@@ -134,11 +130,8 @@ export class KnownLimits {
   /**
    * Whether a copy runs out its lease because a command had to be resent with its script: the release has overtaken the
    * token write, or the client has closed first.
-   *
-   * @param {Server} server
-   * @param {{ member: string, expiresAt: number }} copy
    */
-  lackedScript(server, { member, expiresAt }) {
+  lackedScript(server: Server, { member, expiresAt }: { member: string; expiresAt: number }) {
     const { isClosing, leaving } = this.world;
     const id = idOf(server, member);
     const sender = this.#resending.get(id);
@@ -146,23 +139,23 @@ export class KnownLimits {
     return (hasClosed || this.#overtaken.has(id)) && expiresAt <= this.leaseEndOf(server, member);
   }
 
-  /** When a member's lease or grant must end, in ms of the server's clock. @param {Server} server @param {string} member */
-  leaseEndOf(server, member) {
+  /** When a member's lease or grant must end, in ms of the server's clock. */
+  leaseEndOf(server: Server, member: string) {
     return this.#leaseEnds.get(member)?.[this.world.servers.indexOf(server)] ?? 0;
   }
 
-  /** Whether the queue had to skip a member, rather than wait for its grant to lapse. @param {string} member */
-  mustSkip(member) {
+  /** Whether the queue had to skip a member, rather than wait for its grant to lapse. */
+  mustSkip(member: string) {
     return this.#deaf.has(member);
   }
 
-  /** Whether an entry in the queue may have no caller. @param {Server} server @param {string} member */
-  excusesEntry(server, member) {
+  /** Whether an entry in the queue may have no caller. */
+  excusesEntry(server: Server, member: string) {
     return this.#revived.has(member) || this.#staleUntil.has(idOf(server, member));
   }
 
-  /** Whether a client's waiters may be out of the queue, from which a lapsed grant drops them. @param {string} client */
-  excusesWaiters(client) {
+  /** Whether a client's waiters may be out of the queue, from which a lapsed grant drops them. */
+  excusesWaiters(client: string) {
     return this.#recentGrants().some(({ member, isPassedOver }) => isPassedOver && clientOf(member) === client);
   }
 
@@ -173,8 +166,8 @@ export class KnownLimits {
     return steps.reduce((sum, { share }) => sum + Math.max(0, 1 - 2 * share) * LONGEST.clock, 0);
   }
 
-  /** A script may give a member a lease, rounded up. @param {Server} server @param {string} member @param {number} ms */
-  #mayLease(server, member, ms) {
+  /** A script may give a member a lease, rounded up. */
+  #mayLease(server: Server, member: string, ms: number) {
     const ends = this.#leaseEnds.get(member) ?? [];
     ends[this.world.servers.indexOf(server)] = Math.max(this.leaseEndOf(server, member), server.data.nowMs + ms + 1);
     this.#leaseEnds.set(member, ends);
@@ -190,13 +183,8 @@ export class KnownLimits {
   }
 }
 
-/**
- * The calls in a command, each as its script's name and its ARGV. Only a batch has several.
- *
- * @param {string} script
- * @param {readonly unknown[]} args
- */
-function callsOf(script, args) {
+/** The calls in a command, each as its script's name and its ARGV. Only a batch has several. */
+function callsOf(script: string, args: readonly unknown[]) {
   const argv = args.slice(2 + Number(args[1])).map(String);
   if (script !== 'batch') return [[script, ...argv]];
   const calls = [];

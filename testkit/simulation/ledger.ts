@@ -1,26 +1,40 @@
-/**
- * @typedef {import('./world/machine.ts').Machine} Machine
- *
- * @typedef {object} Section a caller's time in its critical section
- * @property {string} key
- * @property {string} who
- * @property {Machine} machine
- * @property {number} token
- * @property {number} permits how many permits the caller holds
- * @property {number} limit the total number of permits
- * @property {boolean} [isEntered] whether the caller re-entered or joined a held lock, and so shares its token
- * @property {() => boolean} isHeld whether the caller's handle reports the lock as held
- * @property {() => number} [leasedAt] when its current lease was asked for, in ms of true time
- *
- * @typedef {object} KeyRecord
- * @property {Section[]} inside
- * @property {Map<number, Section>} highest the section with the highest token, by number of permits
- * @property {number} cooldownUntil in ms of the server's clock
- * @property {number} closedUntil the earliest end of the cooldown, in ms of true time
- * @property {number} forcedUpTo the highest token that a forced release may have taken away
- * @property {number} forcedAt when the latest one ran, in ms of true time
- * @property {number} leftAt when a caller last left its critical section, in ms of true time
- */
+import type { LockHandle } from 'nestjs-redis-lock';
+import type { Machine } from './world/machine.ts';
+import type { Scheduler } from './world/scheduler.ts';
+
+/** A caller's time in its critical section. */
+export interface Section {
+  key: string;
+  who: string;
+  machine: Machine;
+  token: number;
+  /** How many permits the caller holds. */
+  permits: number;
+  /** The total number of permits. */
+  limit: number;
+  /** Whether the caller re-entered or joined a held lock, and so shares its token. */
+  isEntered?: boolean;
+  /** Whether the caller's handle reports the lock as held. */
+  isHeld: () => boolean;
+  /** When its current lease was asked for, in ms of true time. */
+  leasedAt?: () => number;
+}
+
+interface KeyRecord {
+  inside: Section[];
+  /** The section with the highest token, by number of permits. */
+  highest: Map<number, Section>;
+  /** In ms of the server's clock. */
+  cooldownUntil: number;
+  /** The earliest end of the cooldown, in ms of true time. */
+  closedUntil: number;
+  /** The highest token that a forced release may have taken away. */
+  forcedUpTo: number;
+  /** When the latest one ran, in ms of true time. */
+  forcedAt: number;
+  /** When a caller last left its critical section, in ms of true time. */
+  leftAt: number;
+}
 
 /**
  * How long a key may appear free while a caller waits for it, in ms. This covers a dead holder's lease of 10 s,
@@ -36,8 +50,9 @@ export const ENTERED = { ...ALONE, isEntered: true };
 
 /** A broken rule. */
 export class Violation extends Error {
-  /** @param {string} kind @param {string} what */
-  constructor(kind, what) {
+  kind: string;
+
+  constructor(kind: string, what: string) {
     super(`${kind}: ${what}`);
     this.kind = kind;
   }
@@ -59,17 +74,16 @@ export class Ledger {
   #lostAt = 0;
   /** When the latest refusal of writes or aimed fault ends, in ms of true time. */
   hinderedUntil = -Infinity;
-  /** @type {Map<string, KeyRecord>} */
-  #keys = new Map();
+  scheduler: Scheduler;
+  found: (violation: Violation) => void;
+  #keys = new Map<string, KeyRecord>();
 
-  /** @param {import('./world/scheduler.ts').Scheduler} scheduler @param {(violation: Violation) => void} found */
-  constructor(scheduler, found) {
+  constructor(scheduler: Scheduler, found: (violation: Violation) => void) {
     this.scheduler = scheduler;
     this.found = found;
   }
 
-  /** @param {Section} section */
-  enter(section) {
+  enter(section: Section) {
     this.acquired++;
     const record = this.#of(section.key);
     if (section.isHeld()) this.#judge(section, record);
@@ -77,8 +91,7 @@ export class Ledger {
     return section;
   }
 
-  /** @param {Section} section */
-  leave(section) {
+  leave(section: Section) {
     const record = this.#of(section.key);
     const index = record.inside.indexOf(section);
     if (index >= 0) record.inside.splice(index, 1);
@@ -88,54 +101,45 @@ export class Ledger {
   /**
    * Checks that a caller didn't time out on a key that had long been free.
    *
-   * @param {string} who
-   * @param {string} key
-   * @param {number} waitedMs
-   * @param {number[]} ttls the leases that callers ask for, in ms
+   * @param ttls the leases that callers ask for, in ms
    */
-  timedOut(who, key, waitedMs, ttls) {
+  timedOut(who: string, key: string, waitedMs: number, ttls: number[]) {
     const { inside, leftAt } = this.#of(key);
     const freeMs = Math.min(waitedMs, this.scheduler.now - Math.max(leftAt, this.hinderedUntil));
     if (inside.length > 0 || freeMs < FREE_MS + Math.max(10_000, ...ttls) - 10_000) return;
     this.found(new Violation('liveness', `${who} waited for "${key}", which nobody had for ${freeMs.toFixed(0)} ms`));
   }
 
-  /** Removes the holders that ran on a crashed machine. @param {Machine} dead */
-  forget(dead) {
+  /** Removes the holders that ran on a crashed machine. */
+  forget(dead: Machine) {
     for (const record of this.#keys.values()) {
       record.inside = record.inside.filter(({ machine }) => machine !== dead);
       record.leftAt = this.scheduler.now;
     }
   }
 
-  /**
-   * Records that the key must stay locked until a time, in ms of the server's clock.
-   *
-   * @param {string} key
-   * @param {number} until
-   */
-  startCooldown(key, until) {
+  /** Records that the key must stay locked until a time, in ms of the server's clock. */
+  startCooldown(key: string, until: number) {
     this.#of(key).cooldownUntil = until;
   }
 
-  /** Likewise in ms of true time, for where tokens don't tell the time. @param {string} key @param {number} until */
-  keepClosed(key, until) {
+  /** Likewise in ms of true time, for where tokens don't tell the time. */
+  keepClosed(key: string, until: number) {
     this.#of(key).closedUntil = until;
   }
 
-  /** @param {number} token locks with a smaller token may be lost */
-  allowLoss(token) {
+  /** @param token locks with a smaller token may be lost */
+  allowLoss(token: number) {
     this.lostBelow = token;
     this.#lostAt = this.scheduler.now;
     this.forgetCooldowns();
   }
 
   /**
-   * @param {string} key
-   * @param {number} token the highest that was issued before the forced release
-   * @param {number} [delayMs] until it takes effect
+   * @param token the highest that was issued before the forced release
+   * @param delayMs until it takes effect
    */
-  force(key, token, delayMs = 0) {
+  force(key: string, token: number, delayMs = 0) {
     const record = this.#of(key);
     record.forcedUpTo = Math.max(record.forcedUpTo, token);
     record.forcedAt = this.scheduler.now + delayMs;
@@ -146,19 +150,17 @@ export class Ledger {
    * Whether a fault or an operator may have taken a lock away. A holder finds that out when it renews, so a lease that
    * was asked for afterwards has no excuse, whatever its token.
    *
-   * @param {string} key
-   * @param {number} token
-   * @param {number} [leasedAt] in ms of true time
+   * @param leasedAt in ms of true time
    */
-  mayBeLost(key, token, leasedAt = -Infinity) {
+  mayBeLost(key: string, token: number, leasedAt = -Infinity) {
     const { forcedUpTo, forcedAt } = this.#of(key);
     // In memory, a lease and its loss can fall on the same instant.
     const at = leasedAt - 1;
     return (token < this.lostBelow && at < this.#lostAt) || (token <= forcedUpTo && at < forcedAt);
   }
 
-  /** @param {string} key @param {number} time in ms of true time */
-  wasForcedSince(key, time) {
+  /** @param time in ms of true time */
+  wasForcedSince(key: string, time: number) {
     return this.#of(key).forcedAt > time;
   }
 
@@ -166,8 +168,7 @@ export class Ledger {
     for (const record of this.#keys.values()) record.cooldownUntil = record.closedUntil = 0;
   }
 
-  /** @param {Section} section @param {KeyRecord} record */
-  #judge(section, { inside, highest, cooldownUntil, closedUntil }) {
+  #judge(section: Section, { inside, highest, cooldownUntil, closedUntil }: KeyRecord) {
     const { key, token, permits, limit, isEntered = false } = section;
     if (this.mayBeLost(key, token, section.leasedAt?.())) return;
     let taken = permits;
@@ -200,8 +201,7 @@ export class Ledger {
     if (token > (highest.get(permits)?.token ?? 0)) highest.set(permits, section);
   }
 
-  /** @param {string} key */
-  #of(key) {
+  #of(key: string) {
     let record = this.#keys.get(key);
     if (!record) {
       const times = { cooldownUntil: 0, closedUntil: 0, forcedAt: 0, leftAt: 0 };
@@ -211,48 +211,35 @@ export class Ledger {
   }
 }
 
-/** @param {Section} section */
-function nameOf({ who, token }) {
+function nameOf({ who, token }: Section) {
   return `${who} (token ${token})`;
 }
 
-/**
- * Like `lock.held`, but doesn't mark the lock as lost if its lease has expired.
- *
- * @param {import('nestjs-redis-lock').LockHandle} lock
- */
-export function isStillOurs(lock) {
+/** Like `lock.held`, but doesn't mark the lock as lost if its lease has expired. */
+export function isStillOurs(lock: LockHandle) {
   return remainingMsOf(lock) > 0;
 }
 
-/** Likewise for `remaining`. @param {import('nestjs-redis-lock').LockHandle} lock */
-export function remainingMsOf(lock) {
-  return /** @type {{ remainingMs: number }} */ (/** @type {unknown} */ (lock)).remainingMs;
+/** Likewise for `remaining`. */
+export function remainingMsOf(lock: LockHandle) {
+  return (lock as unknown as { remainingMs: number }).remainingMs;
 }
 
-/**
- * When a lease was last asked for at the earliest, in ms of true time.
- *
- * @param {Machine} machine
- * @param {{ from: { monotonic: number } }} lease
- */
-export function leasedAtOf(machine, lease) {
+/** When a lease was last asked for at the earliest, in ms of true time. */
+export function leasedAtOf(machine: Machine, lease: { from: { monotonic: number } }) {
   return machine.timeOf(lease.from.monotonic) - machine.sleptMs;
 }
 
 /**
  * Likewise for a handle.
  *
- * @param {Machine} machine
- * @param {import('nestjs-redis-lock').LockHandle} lock
- * @param {string} [key] which key of a list
+ * @param key which key of a list
  */
-export function handleLeasedAt(machine, lock, key = lock.key) {
+export function handleLeasedAt(machine: Machine, lock: LockHandle, key: string = lock.key) {
   const handles = Reflect.get(lock, 'handles') ?? [lock];
   return leasedAtOf(machine, handles[lock.keys.indexOf(key)].hold.lease);
 }
 
-/** @param {unknown} error */
-export function describe(error) {
+export function describe(error: unknown) {
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

@@ -1,29 +1,36 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import type * as api from 'nestjs-redis-lock';
+import type * as storeApi from 'nestjs-redis-lock/store';
+import type { Time } from './world/install.ts';
 
 const built = fileURLToPath(new URL('../../libs/redis-lock/dist/esm', import.meta.url));
 
-/**
- * The parts of the library that the simulation uses, including some internal ones.
- *
- * @typedef {object} Library
- * @property {typeof import('nestjs-redis-lock').createLockClient} createLockClient
- * @property {typeof import('nestjs-redis-lock').isLockError} isLockError
- * @property {typeof import('nestjs-redis-lock').MemoryLockStore} MemoryLockStore
- * @property {typeof import('nestjs-redis-lock').currentLock} currentLock
- * @property {typeof import('nestjs-redis-lock').currentTask} currentTask
- * @property {typeof import('nestjs-redis-lock').LockUnavailableError} LockUnavailableError
- * @property {new (options: object) => Required<import('nestjs-redis-lock/store').LockStore>} RedisLockStore
- * @property {typeof import('nestjs-redis-lock/store')} port
- * @property {() => number} leaseNow the memory store's clock
- * @property {import('./world/install.ts').Time} time
- * @property {Map<string, string>} scripts script names, keyed by Lua source
- */
+/** The parts of the library that the simulation uses, including some internal ones. */
+export interface Library {
+  createLockClient: typeof api.createLockClient;
+  isLockError: typeof api.isLockError;
+  MemoryLockStore: typeof api.MemoryLockStore;
+  currentLock: typeof api.currentLock;
+  currentTask: typeof api.currentTask;
+  LockUnavailableError: typeof api.LockUnavailableError;
+  RedisLockStore: new (options: object) => Required<storeApi.LockStore>;
+  port: typeof storeApi;
+  /** The memory store's clock. */
+  leaseNow: () => number;
+  time: Time;
+  /** Script names, keyed by Lua source. */
+  scripts: Map<string, string>;
+}
 
-/** Loads the built library. @param {string} [folder] of another copy @returns {Promise<Library>} */
-export async function loadLibrary(folder = built) {
-  const load = async (/** @type {string} */ path) => import(pathToFileURL(join(folder, path)).href);
+/**
+ * Loads the built library.
+ *
+ * @param folder of another copy
+ */
+export async function loadLibrary(folder: string = built): Promise<Library> {
+  const load = async (path: string) => import(pathToFileURL(join(folder, path)).href);
   const [{ createLockClient }, { isLockError, LockUnavailableError }, { MemoryLockStore }, { time }] =
     await Promise.all(
       ['create-lock-client.js', 'shared/lock.errors.js', 'store/memory/memory.store.js', 'shared/time.js'].map(load),
@@ -37,7 +44,9 @@ export async function loadLibrary(folder = built) {
   for (const store of ['redis', 'redlock']) {
     const names = await readdir(join(folder, 'store', store, 'scripts'), { recursive: true });
     for (const name of names.filter((each) => each.endsWith('.js'))) {
-      for (const value of Object.values(await load(join('store', store, 'scripts', name)))) {
+      for (const value of Object.values<{ lua?: unknown; name?: string } | undefined>(
+        await load(join('store', store, 'scripts', name)),
+      )) {
         if (typeof value?.lua === 'string' && value.name) scripts.set(value.lua, value.name);
       }
     }

@@ -1,19 +1,19 @@
-import { ALONE, ENTERED, handleLeasedAt, isStillOurs, Violation } from './ledger.ts';
+import type { LockHandle } from 'nestjs-redis-lock';
+import { ALONE, ENTERED, handleLeasedAt, isStillOurs, Violation, type Section } from './ledger.ts';
 import { listen } from './aimed/listeners.ts';
+import type { Caller } from './callers.ts';
 import { share } from './shared-holds.ts';
 import { coalesce } from './shared-runs.ts';
 import { survive } from './interruption.ts';
 import { EVENT } from './events.ts';
+import type { Operation } from './plan.ts';
 
-/**
- * @typedef {import('./callers.ts').Caller} Caller
- * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
- *
- * @typedef {object} Request what a caller asks for
- * @property {string} key
- * @property {number} ttl
- * @property {{ ttl: number, wait: number }} options
- */
+/** What a caller asks for. */
+export interface Request {
+  key: string;
+  ttl: number;
+  options: { ttl: number; wait: number };
+}
 
 export const PERMITS = 3;
 /** The total permits of a read/write lock. A reader takes one, and a writer takes all. */
@@ -22,18 +22,14 @@ export const READERS = 1_000;
 /** The longest round trip on a fast network, in ms. */
 const ROUND_TRIP_MS = 2;
 
-/**
- * The operations that callers perform. Each may reject.
- *
- * @type {Record<import('./plan.ts').Operation, (caller: Caller, request: Request) => Promise<void>>}
- */
-export const OPERATIONS = {
+/** The operations that callers perform. Each may reject. */
+export const OPERATIONS: Record<Operation, (caller: Caller, request: Request) => Promise<void>> = {
   plain: (caller, { key, options }) => caller.client.run(key, (lock) => caller.criticalSection(lock), options),
   fair: (caller, { key, options }) => caller.hold(caller.client.acquire(key, { ...options, fair: true })),
   nested: (caller, { key, options }) => {
     // The ledger lets nested calls overlap with the call around them. Among themselves, they must take turns.
     let [running, token] = [0, 0];
-    const work = async (/** @type {LockHandle} */ lock) => {
+    const work = async (lock: LockHandle) => {
       if (running++ > 0 && lock.fencingToken === token)
         caller.world.violated(new Violation('overlap', `two nested calls of ${caller.name} have "${key}" at once`));
       token = lock.fencingToken;
@@ -91,16 +87,13 @@ export const OPERATIONS = {
 /**
  * Starts several calls at once, on a lock of any type. Some start nested calls without awaiting them. Those may
  * re-enter only a read lock, except on odd seeds, where they have `reentrant: true` and may outlive their outer call.
- *
- * @param {Caller} caller
- * @param {Request} request
  */
-async function batch(caller, { options }) {
+async function batch(caller: Caller, { options }: Request) {
   const { world, client, node } = caller;
   if (node.waits?.signal.aborted !== false) node.waits = new AbortController();
   const limit = world.plan.aimed?.permits ?? 1;
   const permits = caller.any([1, 1, 1, limit === READERS ? limit : Math.min(limit, 2), limit]);
-  const mode = permits > 1 ? /** @type {const} */ ('write') : /** @type {const} */ ('read');
+  const mode = permits > 1 ? ('write' as const) : ('read' as const);
   const type = limit === READERS ? { mode } : limit > 1 && { permits: limit, take: permits };
   const settings = {
     ...options,
@@ -111,17 +104,15 @@ async function batch(caller, { options }) {
     ...(world.plan.seed % 2 === 1 && { reentrant: true }),
   };
   const mayEnter = settings.reentrant ?? (limit === READERS && mode === 'read');
-  /** @type {Promise<boolean>[]} */
-  const calls = [];
-  /** When each outer call, or after it a nested one, last ended. @type {Map<LockHandle | undefined, number>} */
-  const endedAt = new Map();
-  /** @param {LockHandle} [outer] */
-  const start = (outer) => {
+  const calls: Promise<boolean>[] = [];
+  /** When each outer call, or after it a nested one, last ended. */
+  const endedAt = new Map<LockHandle | undefined, number>();
+  const start = (outer?: LockHandle) => {
     // A nested call that outlives its outer call asks Redis only at its turn, which may leave no time for a reply.
-    const excuse = (/** @type {Error & { premature?: boolean }} */ error) => {
+    const excuse = (error: Error & { premature?: boolean }) => {
       if (!error.premature || world.scheduler.now - (endedAt.get(outer) ?? -Infinity) > ROUND_TRIP_MS) throw error;
     };
-    const work = async (/** @type {LockHandle} */ lock) => {
+    const work = async (lock: LockHandle) => {
       if (!outer && !world.isOver && caller.random() < 0.1) start(lock);
       const isEntered = mayEnter && lock.fencingToken === outer?.fencingToken;
       await caller.criticalSection(lock, { permits: isEntered ? 0 : permits, limit, isEntered });
@@ -134,8 +125,8 @@ async function batch(caller, { options }) {
   for (const call of calls) await call;
 }
 
-/** Writes, and goes on as a reader even if the downgrade fails. @param {Caller} caller @param {Request} request */
-async function downgrade(caller, { options }) {
+/** Writes, and goes on as a reader even if the downgrade fails. */
+async function downgrade(caller: Caller, { options }: Request) {
   const lock = await caller.client.readWrite('doc').write.acquire(options);
   await caller.criticalSection(lock, { permits: READERS, limit: READERS });
   await caller.do(async () => lock.downgrade());
@@ -143,19 +134,14 @@ async function downgrade(caller, { options }) {
   await lock.release();
 }
 
-/**
- * Asks for separate locks at once, so that their commands are batched.
- *
- * @param {Caller} caller
- * @param {Request['options']} options
- */
-async function fanOut(caller, options) {
+/** Asks for separate locks at once, so that their commands are batched. */
+async function fanOut(caller: Caller, options: Request['options']) {
   const keys = ['c', 'd', 'e', 'f', 'g'].filter(() => caller.random() < 0.7);
   await Promise.all(keys.map(async (key) => caller.do(async () => caller.hold(caller.client.acquire(key, options)))));
 }
 
-/** Keeps the key locked after the work, with `minHold`. @param {Caller} caller @param {Request} request */
-async function holdAtLeast(caller, { key, options }) {
+/** Keeps the key locked after the work, with `minHold`. */
+async function holdAtLeast(caller: Caller, { key, options }: Request) {
   const minHold = 1 + Math.floor(caller.random() * 60);
   const askedAt = caller.world.scheduler.now;
   const lock = await caller.client.acquire(key, { ...options, minHold });
@@ -173,10 +159,9 @@ async function holdAtLeast(caller, { key, options }) {
   else if (plan.topology !== 'redlock' || plan.clockError === 0) ledger.keepClosed(key, beganAt + minHold);
 }
 
-/** Takes part in a leader election for a while. @param {Caller} caller @param {Request} request */
-async function elect({ client, world, name, random, node: { machine } }, { ttl }) {
-  /** @type {import('./ledger.ts').Section | undefined} */
-  let term;
+/** Takes part in a leader election for a while. */
+async function elect({ client, world, name, random, node: { machine } }: Caller, { ttl }: Request) {
+  let term: Section | undefined;
   const election = client.elect('leader', {
     ttl,
     onElected: (leadership) => {
@@ -197,20 +182,14 @@ async function elect({ client, world, name, random, node: { machine } }, { ttl }
   await election.stop();
 }
 
-/**
- * Makes an idempotent payment, and checks that it runs only once.
- *
- * @param {Caller} caller
- * @param {Request} request
- * @param {() => Promise<void>} [charge]
- */
-async function pay(caller, { options }, charge) {
+/** Makes an idempotent payment, and checks that it runs only once. */
+async function pay(caller: Caller, { options }: Request, charge?: () => Promise<void>) {
   const { world, name } = caller;
   const payment = world.payments.next(caller.random());
   const { key } = payment;
   let isMine = false;
   const call = { isSettled: false };
-  const work = async (/** @type {LockHandle} */ lock) => {
+  const work = async (lock: LockHandle) => {
     isMine = true;
     // A fault excuses a second run only if it took the result, or the lock under which the caller looked for that.
     const hasSurvived = () =>

@@ -1,21 +1,22 @@
+import type { ReportRerun } from './recovery-rules.ts';
+
 /** The state of a payment, which must run only once. */
 class Payment {
   /** Whether a caller has received the stored result. */
   isStored = false;
   /** Whether the store may have lost the result. */
   mayBeLost = false;
-  /** The results that the payment's runs returned. @type {Set<string>} */
-  results = new Set();
-  /** Set once its work has ended. @type {import('./recovery-rules.ts').ReportRerun | undefined} */
-  forgotten;
+  /** The results that the payment's runs returned. */
+  results = new Set<string>();
+  /** Set once its work has ended. */
+  forgotten: ReportRerun | undefined;
+  key: string;
 
-  /** @param {string} key */
-  constructor(key) {
+  constructor(key: string) {
     this.key = key;
   }
 
-  /** @param {string} who */
-  done(who) {
+  done(who: string) {
     const result = `${who}, ${this.results.size}`;
     this.results.add(result);
     return result;
@@ -24,14 +25,17 @@ class Payment {
 
 /** The callers' payments. A few are open at a time. */
 export class Payments {
-  /** @type {Payment[]} */
-  #all = [];
+  #all: Payment[] = [];
   #open = [this.#another()];
 
-  /** Picks a new payment, or one that other callers may be making. @param {number} random from 0 to 1 */
-  next(random) {
+  /**
+   * Picks a new payment, or one that other callers may be making.
+   *
+   * @param random from 0 to 1
+   */
+  next(random: number) {
     if (random < 0.3) this.#open = [this.#another(), ...this.#open.slice(0, 3)];
-    return /** @type {Payment} */ (this.#open[Math.floor(random * 1e6) % this.#open.length]);
+    return this.#open[Math.floor(random * 1e6) % this.#open.length] as Payment;
   }
 
   allowLoss() {

@@ -1,10 +1,15 @@
 import { randomOf } from '../campaign/plan.ts';
-import { REFUSALS } from '../campaign/refusals.ts';
+import { REFUSALS, type Refusal } from '../campaign/refusals.ts';
+import type { AimedPlan } from './aimed/plan.ts';
+import type { MixedPlan } from './mixed/plan.ts';
+import type { Tampering } from './tampering.ts';
+import type { DeploymentPlan } from './tasks/deployment-plan.ts';
+import type { RedlockTaskPlan, TaskPlan } from './tasks/plan.ts';
 
-export const TOPOLOGIES = /** @type {const} */ (['single', 'redlock', 'memory']);
+export const TOPOLOGIES = ['single', 'redlock', 'memory'] as const;
 
 /** The operations that a plan can include. Some have their own key, which exists only in plans that include them. */
-export const OPERATIONS = /** @type {const} */ ([
+export const OPERATIONS = [
   'plain',
   'fair',
   'nested',
@@ -19,9 +24,9 @@ export const OPERATIONS = /** @type {const} */ ([
   'read/write',
   'elect',
   'idempotent',
-]);
+] as const;
 
-const FAULTS = /** @type {const} */ ([
+const FAULTS = [
   'stop',
   'suspend',
   'crash',
@@ -35,15 +40,13 @@ const FAULTS = /** @type {const} */ ([
   'server forgets scripts',
   'server clock is set',
   'failover',
-]);
+] as const;
 
 /**
  * Pairs of faults that the guarantees don't cover together. Tokens might not increase after a failover to a server
  * whose clock is behind, and a client can't measure a suspension if its wall clock is also set back.
- *
- * @type {readonly (readonly [Fault['kind'], Fault['kind']])[]}
  */
-const EXCLUDED = [
+const EXCLUDED: readonly (readonly [Fault['kind'], Fault['kind']])[] = [
   ['server clock is set', 'failover'],
   ['set clock', 'suspend'],
 ];
@@ -60,68 +63,84 @@ const TTLS = [400, 900, 2_500, 10_000];
 /** In each cycle of this many seeds, one uses Redlock, one the memory store, and the rest a single server. */
 const CYCLE = 8;
 
-/**
- * @typedef {typeof TOPOLOGIES[number]} Topology
- * @typedef {typeof OPERATIONS[number] | 'coalesce' | 'interruption' | 'slow payment' | 'listen' | 'fixed list' | 'downgrade' | 'batch'} Operation
- *
- * @typedef {object} Fault
- * @property {number} at in ms
- * @property {typeof FAULTS[number] | 'deployment' | 'outage' | 'server dies' | 'server refuses' | import('./tampering.ts').Tampering} kind
- * @property {import('../campaign/refusals.ts').Refusal} [refusal] the error that a refusing server replies with
- * @property {number} pick selects the target, from 0 to 1
- * @property {number} share the fraction of the fault's maximum duration, from 0 to 1
- *
- * @typedef {object} Plan everything that is decided before a run; the rest is drawn while it runs
- * @property {number} seed
- * @property {Topology} topology
- * @property {number} ms how long callers keep starting new operations, in ms
- * @property {number} [servers] replaces the topology's usual number
- * @property {number} clients
- * @property {number} callers per client
- * @property {number} keys
- * @property {Operation[]} operations
- * @property {number[]} ttls the leases that callers ask for, in ms
- * @property {number} slow the fraction of messages that are delayed
- * @property {number} slowMs
- * @property {number} lateGrants the fraction of grants that arrive seconds late, when another caller may hold the lock
- * @property {number} clockError how wrong the clocks are, from 0 to 1
- * @property {number} aheadMs how far the fencing counter is ahead of the servers' clocks, as after a failover
- * @property {Fault[]} faults
- * @property {import('./tasks/plan.ts').TaskPlan} [task]
- * @property {import('./tasks/plan.ts').RedlockTaskPlan} [redlockTask]
- * @property {import('./tasks/deployment-plan.ts').DeploymentPlan} [deployments]
- * @property {import('./mixed/plan.ts').MixedPlan} [mixed]
- * @property {import('./aimed/plan.ts').AimedPlan} [aimed]
- */
+export type Topology = (typeof TOPOLOGIES)[number];
+export type Operation =
+  | (typeof OPERATIONS)[number]
+  | 'coalesce'
+  | 'interruption'
+  | 'slow payment'
+  | 'listen'
+  | 'fixed list'
+  | 'downgrade'
+  | 'batch';
+
+export interface Fault {
+  /** In ms. */
+  at: number;
+  kind: (typeof FAULTS)[number] | 'deployment' | 'outage' | 'server dies' | 'server refuses' | Tampering;
+  /** The error that a refusing server replies with. */
+  refusal?: Refusal;
+  /** Selects the target, from 0 to 1. */
+  pick: number;
+  /** The fraction of the fault's maximum duration, from 0 to 1. */
+  share: number;
+}
+
+/** Everything that is decided before a run; the rest is drawn while it runs. */
+export interface Plan {
+  seed: number;
+  topology: Topology;
+  /** How long callers keep starting new operations, in ms. */
+  ms: number;
+  /** Replaces the topology's usual number. */
+  servers?: number;
+  clients: number;
+  /** Per client. */
+  callers: number;
+  keys: number;
+  operations: Operation[];
+  /** The leases that callers ask for, in ms. */
+  ttls: number[];
+  /** The fraction of messages that are delayed. */
+  slow: number;
+  slowMs: number;
+  /** The fraction of grants that arrive seconds late, when another caller may hold the lock. */
+  lateGrants: number;
+  /** How wrong the clocks are, from 0 to 1. */
+  clockError: number;
+  /** How far the fencing counter is ahead of the servers' clocks, as after a failover. */
+  aheadMs: number;
+  faults: Fault[];
+  task?: TaskPlan;
+  redlockTask?: RedlockTaskPlan;
+  deployments?: DeploymentPlan;
+  mixed?: MixedPlan;
+  aimed?: AimedPlan;
+}
 
 /**
  * Builds the plan for a seed. A plan includes only some of the operations and faults, so that each of them gets runs in
  * which the others don't interfere.
  *
- * @param {number} seed
- * @param {Topology} [topology]
- * @returns {Plan}
  * @see https://agroce.github.io/issta12.pdf on swarm testing
  */
-export function planOf(seed, topology = topologyOf(seed)) {
+export function planOf(seed: number, topology: Topology = topologyOf(seed)): Plan {
   const random = randomOf(seed);
-  const from = (/** @type {number} */ min, /** @type {number} */ max) => min + Math.floor(random() * (max - min + 1));
-  const isPossible = (/** @type {string} */ name) => topology !== 'redlock' || !ONLY_SINGLE.includes(name);
+  const from = (min: number, max: number) => min + Math.floor(random() * (max - min + 1));
+  const isPossible = (name: string) => topology !== 'redlock' || !ONLY_SINGLE.includes(name);
   const operations = OPERATIONS.filter((operation) => isPossible(operation) && random() < 0.25);
   const ms = from(1_000, 8_000);
   const known = FAULTS.filter((kind) => (topology === 'memory' ? IN_MEMORY.includes(kind) : isPossible(kind)));
-  /** @type {Fault['kind'][]} */
-  const drawn = known.filter(() => random() < 0.3);
+  const drawn: Fault['kind'][] = known.filter(() => random() < 0.3);
   const kinds = drawn.filter((kind) => !EXCLUDED.some(([one, other]) => kind === one && drawn.includes(other)));
   const count = kinds.length > 0 && random() < 0.8 ? from(1, 8) : 0;
   const faults = Array.from({ length: count }, () => ({
     at: from(0, ms),
-    kind: /** @type {Fault['kind']} */ (kinds[from(0, kinds.length - 1)]),
+    kind: kinds[from(0, kinds.length - 1)] as Fault['kind'],
     pick: random(),
     share: random(),
   }));
-  /** @type {Plan} */
-  const plan = {
+  const plan: Plan = {
     seed,
     topology,
     ms,
@@ -152,18 +171,15 @@ export function planOf(seed, topology = topologyOf(seed)) {
  * Adds faults in which one server refuses writes. All have the same cause, because a client logs only the first cause
  * when refusals follow each other closely.
  *
- * @param {Fault[]} faults
- * @param {number[]} times in ms
- * @param {() => number} random
+ * @param times in ms
  */
-export function addRefusals(faults, times, random) {
+export function addRefusals(faults: Fault[], times: number[], random: () => number) {
   const [pick, refusal] = [random(), REFUSALS[Math.floor(random() * REFUSALS.length)]];
   for (const at of times) faults.push({ at, kind: 'server refuses', refusal, pick, share: random() });
   faults.sort((one, other) => one.at - other.at);
 }
 
-/** @param {number} seed @returns {Topology} */
-function topologyOf(seed) {
+function topologyOf(seed: number): Topology {
   if (seed % CYCLE === 0) return 'redlock';
   return seed % CYCLE === 1 ? 'memory' : 'single';
 }

@@ -3,7 +3,9 @@ import { World } from './world/world.ts';
 import { AimedWorld } from './aimed/aimed-world.ts';
 import { heal, inject } from './faults.ts';
 import { describe, Violation } from './ledger.ts';
+import type { Library } from './library.ts';
 import { MixedWorld } from './mixed/mixed-world.ts';
+import type { Plan } from './plan.ts';
 import { DeploymentWorld } from './tasks/deployment-world.ts';
 import { RedlockTaskWorld } from './tasks/redlock-world.ts';
 import { TaskWorld } from './tasks/task-world.ts';
@@ -21,29 +23,26 @@ const QUEUE_MS = 7_500;
 /** The results of payments and the records of tasks, which stay until they expire. See docs/protocol.md. */
 const RECORDS = /^lock:{(payment \d+}:answer|scheduler(-settings)?:[^}]+}:answer|scheduler:[^}]+:runs}:trace)$/;
 
-/**
- * @typedef {object} Outcome
- * @property {import('./ledger.ts').Violation[]} violations
- * @property {number} acquired
- * @property {string[]} ticks the result of each tick, if the plan has a scheduled task
- * @property {number} digest of the history
- * @property {string[]} trace
- */
+interface Outcome {
+  violations: Violation[];
+  acquired: number;
+  /** The result of each tick, if the plan has a scheduled task. */
+  ticks: string[];
+  /** Of the history. */
+  digest: number;
+  trace: string[];
+}
 
 /**
  * Plays a plan from the beginning to the end.
  *
- * @param {import('./library.ts').Library} library
- * @param {import('./plan.ts').Plan} plan
- * @param {boolean} [records] whether to record a trace
- * @returns {Promise<Outcome>}
+ * @param records whether to record a trace
  */
-export async function play(library, plan, records) {
+export async function play(library: Library, plan: Plan, records?: boolean): Promise<Outcome> {
   const world = new (worldOf(plan))(library, plan, records);
-  /** @type {string[]} */
-  let ticks = [];
+  let ticks: string[] = [];
   const { scheduler, violations, ledger } = world;
-  const unhandled = (/** @type {unknown} */ error) => world.violated(new Violation('unhandled', describe(error)));
+  const unhandled = (error: unknown) => world.violated(new Violation('unhandled', describe(error)));
   process.on('unhandledRejection', unhandled);
   const isBroken = () => violations.length > 0;
   try {
@@ -63,8 +62,7 @@ export async function play(library, plan, records) {
   return { violations, ticks, acquired: ledger.acquired, digest: world.digest, trace: world.trace?.lines ?? [] };
 }
 
-/** @param {import('./plan.ts').Plan} plan @returns {typeof World} */
-function worldOf({ deployments, task, redlockTask, mixed, aimed }) {
+function worldOf({ deployments, task, redlockTask, mixed, aimed }: Plan): typeof World {
   if (deployments) return DeploymentWorld;
   if (task) return TaskWorld;
   if (redlockTask) return RedlockTaskWorld;
@@ -72,8 +70,8 @@ function worldOf({ deployments, task, redlockTask, mixed, aimed }) {
   return mixed ? MixedWorld : World;
 }
 
-/** Ends the run, and checks that all callers finish and that no key or timer is left behind. @param {World} world */
-async function finish(world) {
+/** Ends the run, and checks that all callers finish and that no key or timer is left behind. */
+async function finish(world: World) {
   const { scheduler, violations } = world;
   world.isOver = true;
   heal(world);
@@ -93,7 +91,7 @@ async function finish(world) {
     // The members hash of a lock that was removed behind the scripts' back is left to expire.
     const removed = world.plan.faults.filter(({ kind }) => kind === 'lock is deleted' || kind === 'lock expires');
     const lastsMs = Math.max(QUEUE_MS, ...world.plan.ttls) + 1;
-    const hashOf = (/** @type {number} */ pick) => `lock:{${tamperedKey(world.plan, pick)}}:members`;
+    const hashOf = (pick: number) => `lock:{${tamperedKey(world.plan, pick)}}:members`;
     const expiring = new Map(removed.map(({ pick, at }) => [hashOf(pick), at + lastsMs]));
     for (const [key, until] of world.abandonedKeys()) expiring.set(key, Math.max(until, expiring.get(key) ?? 0));
     checkNoKeys(world, expiring);
@@ -114,25 +112,24 @@ async function finish(world) {
   }
 }
 
-/** @param {World} world @param {Map<string, number>} [expiring] until when some keys may remain, in ms of true time */
-function checkNoKeys(world, expiring = new Map()) {
+/** @param expiring until when some keys may remain, in ms of true time */
+function checkNoKeys(world: World, expiring: Map<string, number> = new Map()) {
   const { scheduler, store, home } = world;
   for (const { machine, data } of world.servers.map((server) => (server.tick(scheduler.now), server))) {
-    const mayRemain = (/** @type {string} */ key) =>
-      RECORDS.test(key) || scheduler.now + data.PTTL(key) <= (expiring.get(key) ?? 0);
+    const mayRemain = (key: string) => RECORDS.test(key) || scheduler.now + data.PTTL(key) <= (expiring.get(key) ?? 0);
     const left = data.keys().filter((key) => key !== FENCE && !(mayRemain(key) && data.PTTL(key) >= 0));
     if (left.length > 0) world.violated(new Violation('left behind', `${left.join(', ')} on ${machine.name}`));
   }
   if (!home) return;
-  const { holds, shares, queues } = /** @type {any} */ (store);
+  const { holds, shares, queues } = store as any;
   const queued = [...queues.queues.keys(), ...shares.queues.queues.keys()];
-  const isOverdue = (/** @type {string} */ key) => scheduler.now > (expiring.get(`lock:{${key}}:queue`) ?? 0);
+  const isOverdue = (key: string) => scheduler.now > (expiring.get(`lock:{${key}}:queue`) ?? 0);
   const keys = scheduler.as(home, () => [...holds.keys(), ...shares.keys(), ...queued.filter(isOverdue)]);
   if (keys.length > 0) world.violated(new Violation('left behind', `${keys.join(', ')} in memory`));
 }
 
-/** Closes the memory store, which no client owns. @param {World} world */
-async function closeStore(world) {
+/** Closes the memory store, which no client owns. */
+async function closeStore(world: World) {
   const { scheduler, store, home } = world;
   if (!store || !home) return;
   world.on(home, () => void store.close());

@@ -1,11 +1,16 @@
+import type { LockHandle } from 'nestjs-redis-lock';
 import { isStillOurs, remainingMsOf, Violation } from './ledger.ts';
+import type { Machine } from './world/machine.ts';
+import type { Line } from './world/network.ts';
 import { PHASE } from './world/scheduler.ts';
+import type { World } from './world/world.ts';
 
-/**
- * @typedef {import('./world/machine.ts').Machine} Machine
- * @typedef {{ isSettled: boolean }} Call
- * @typedef {(what: string) => void} ReportRerun to call when finished work runs again or is reported as abandoned
- */
+export interface Call {
+  isSettled: boolean;
+}
+
+/** To call when finished work runs again or is reported as abandoned. */
+export type ReportRerun = (what: string) => void;
 
 const POLL_MS = 100;
 
@@ -23,29 +28,22 @@ export const TIMEOUT_MS = 1_000;
 
 /** Checks that finished work settles and is recorded, and that a lasting refusal is logged. */
 export class RecoveryRules {
-  /**
-   * The refusal that each process has logged, kept until the process logs the recovery.
-   *
-   * @type {Map<Machine, string>}
-   */
-  #logged = new Map();
-  /** The processes that have received the current refusal. @type {Set<Machine>} */
-  #refused = new Set();
+  world: World;
+  /** The refusal that each process has logged, kept until the process logs the recovery. */
+  #logged = new Map<Machine, string>();
+  /** The processes that have received the current refusal. */
+  #refused = new Set<Machine>();
 
-  /** @param {import('./world/world.ts').World} world */
-  constructor(world) {
+  constructor(world: World) {
     this.world = world;
   }
 
   /**
    * Called when a call's work ends in the current process. Checks that the call settles and the work is recorded.
    *
-   * @param {string} who
-   * @param {import('nestjs-redis-lock').LockHandle} lock
-   * @param {Call} [call] absent if nobody awaits the work
-   * @returns {ReportRerun}
+   * @param call absent if nobody awaits the work
    */
-  finished(who, lock, call) {
+  finished(who: string, lock: LockHandle, call?: Call): ReportRerun {
     const { world } = this;
     const { scheduler, machine, servers } = world;
     const isWritable = () => servers.every(({ refusal }) => !refusal || refusal === 'OOM');
@@ -78,8 +76,8 @@ export class RecoveryRules {
     };
   }
 
-  /** Called when a process receives a reply. @param {import('./world/network.ts').Line} line @param {unknown} reply */
-  received({ machine, server }, reply) {
+  /** Called when a process receives a reply. */
+  received({ machine, server }: Line, reply: unknown) {
     const { refusal } = server;
     if (!refusal || this.#refused.has(machine) || !String(reply).includes(`${refusal} `)) return;
     const refused = this.#refused.add(machine);
@@ -103,8 +101,12 @@ export class RecoveryRules {
     return Math.max(interruptedUntil, ledger.hinderedUntil, ...network.troubledUntil.values(), ...ends);
   }
 
-  /** Whether every command since then must have had its reply in time. @param {number} time in ms of true time */
-  isCalmSince(time) {
+  /**
+   * Whether every command since then must have had its reply in time.
+   *
+   * @param time in ms of true time
+   */
+  isCalmSince(time: number) {
     const { troubledUntil } = this;
     return troubledUntil === 0 || troubledUntil + RECOVERY_MS < time;
   }
@@ -113,8 +115,8 @@ export class RecoveryRules {
     this.#refused = new Set();
   }
 
-  /** Called when the current process logs a line. @param {string} message */
-  logged(message) {
+  /** Called when the current process logs a line. */
+  logged(message: string) {
     const { machine } = this.world;
     if (message.startsWith('[REDIS_REFUSING]')) this.#logged.set(machine, message);
     if (/^\[REDIS_RECOVERED].* accepts /.test(message)) this.#logged.delete(machine);
@@ -123,12 +125,16 @@ export class RecoveryRules {
   /**
    * Calls `onDeadline` once a process has been able to reach Redis for `ms` continuously, with `isClockRunning` true throughout. Gives
    * up when the process ends or `applies` turns false.
-   *
-   * @param {number} ms
-   * @param {Machine} machine
-   * @param {{ applies: () => boolean, isClockRunning?: () => boolean, onDeadline: () => void }} rule
    */
-  #after(ms, machine, { applies, isClockRunning = () => true, onDeadline }) {
+  #after(
+    ms: number,
+    machine: Machine,
+    {
+      applies,
+      isClockRunning = () => true,
+      onDeadline,
+    }: { applies: () => boolean; isClockRunning?: () => boolean; onDeadline: () => void },
+  ) {
     const { world } = this;
     const { scheduler, plan, nodes } = world;
     const roundTripMs = plan.slow > 0 ? 2 * plan.slowMs : 0;
@@ -145,8 +151,7 @@ export class RecoveryRules {
     poll();
   }
 
-  /** @param {Machine} machine */
-  #canReachRedis(machine) {
+  #canReachRedis(machine: Machine) {
     const { scheduler, servers, network, interruptedUntil } = this.world;
     const { now } = scheduler;
     return (

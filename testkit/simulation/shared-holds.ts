@@ -1,39 +1,31 @@
+import type { LockHandle } from 'nestjs-redis-lock';
+import type { Caller } from './callers.ts';
 import { ALONE, ENTERED, Violation } from './ledger.ts';
 import { EVENT } from './events.ts';
 import { shutDown } from './faults.ts';
+import type { Request } from './operations.ts';
 
-/**
- * @typedef {import('./callers.ts').Caller} Caller
- * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
- *
- * @typedef {object} Entry a caller's entry into a shared hold; times are in its `steps`
- * @property {number} askedAt
- * @property {number} enteredAt Infinity until the caller knows that it's in
- *
- * @typedef {object} SharedHold
- * @property {number} ttl
- * @property {Entry[]} entries
- * @property {number} steps orders the entries, since in memory several can happen at the same instant
- */
+/** A caller's entry into a shared hold; times are in its `steps`. */
+interface Entry {
+  askedAt: number;
+  /** Infinity until the caller knows that it's in. */
+  enteredAt: number;
+}
 
-/**
- * Acquires a lock and lets other processes join it.
- *
- * @param {Caller} caller
- * @param {import('./operations.ts').Request} request
- */
-export async function share(caller, { key, ttl, options }) {
+interface SharedHold {
+  ttl: number;
+  entries: Entry[];
+  /** Orders the entries, since in memory several can happen at the same instant. */
+  steps: number;
+}
+
+/** Acquires a lock and lets other processes join it. */
+export async function share(caller: Caller, { key, ttl, options }: Request) {
   await enter(caller, { ttl, entries: [], steps: 0 }, caller.client.acquire(key, options));
 }
 
-/**
- * Works in a shared hold. A guest may invite guests of its own.
- *
- * @param {Caller} caller
- * @param {SharedHold} shared
- * @param {Promise<LockHandle>} entering
- */
-async function enter(caller, shared, entering) {
+/** Works in a shared hold. A guest may invite guests of its own. */
+async function enter(caller: Caller, shared: SharedHold, entering: Promise<LockHandle>) {
   const { world } = caller;
   const isGuest = shared.entries.length > 0;
   const entry = { askedAt: ++shared.steps, enteredAt: Infinity };
@@ -53,8 +45,7 @@ async function enter(caller, shared, entering) {
   await (keeps ? releaseWithKeep(caller, lock, entry, shared) : lock.release());
 }
 
-/** @param {Caller} caller @param {SharedHold} shared @param {string} text */
-function invite(caller, shared, text) {
+function invite(caller: Caller, shared: SharedHold, text: string) {
   const { world, name } = caller;
   const delay = caller.random() < 0.2 ? caller.random() * 20 : 0;
   world.visit(caller.any(world.nodes), `a guest of ${name}`, async (guest) => {
@@ -65,12 +56,8 @@ function invite(caller, shared, text) {
   });
 }
 
-/**
- * Releases the lock, and checks that `keep` applies if and only if nobody joined after the caller entered.
- *
- * @param {Caller} caller @param {LockHandle} lock @param {Entry} own @param {SharedHold} shared
- */
-async function releaseWithKeep({ world, name }, lock, own, { entries }) {
+/** Releases the lock, and checks that `keep` applies if and only if nobody joined after the caller entered. */
+async function releaseWithKeep({ world, name }: Caller, lock: LockHandle, own: Entry, { entries }: SharedHold) {
   const { scheduler, ledger } = world;
   const { key, fencingToken, remaining } = lock;
   const heldUntil = scheduler.now + remaining;

@@ -1,5 +1,8 @@
+import type { LockHandle } from 'nestjs-redis-lock';
+import type { Caller } from './callers.ts';
 import { ALONE, Violation } from './ledger.ts';
 import { EVENT } from './events.ts';
+import type { Request } from './operations.ts';
 
 /** Thrown by a run that ends some time after losing its lock. */
 class EndedLate extends Error {}
@@ -7,17 +10,14 @@ class EndedLate extends Error {}
 /**
  * Shares a run with other callers in the same process. If the run outlasts its lock, the callers that joined it must
  * not wait for it to end.
- *
- * @param {import('./callers.ts').Caller} caller
- * @param {import('./operations.ts').Request} request
  */
-export async function coalesce(caller, { key, options }) {
+export async function coalesce(caller: Caller, { key, options }: Request) {
   const { world, name } = caller;
-  const mode = caller.any(/** @type {const} */ (['running', 'next']));
+  const mode = caller.any(['running', 'next'] as const);
   const limit = caller.any([{ maxHold: 100 }, { ttl: 400, renew: false }, {}]);
   const calledAt = world.scheduler.now;
   let isMine = false;
-  const work = async (/** @type {import('nestjs-redis-lock').LockHandle} */ lock) => {
+  const work = async (lock: LockHandle) => {
     isMine = true;
     const startedAt = world.scheduler.now;
     await caller.criticalSection(lock, ALONE, async () =>

@@ -1,9 +1,7 @@
+import type { Volley } from './aimed/plan.ts';
+import type { Library } from './library.ts';
+import type { Plan } from './plan.ts';
 import { play } from './play.ts';
-
-/**
- * @typedef {import('./plan.ts').Plan} Plan
- * @typedef {import('./library.ts').Library} Library
- */
 
 /** How many seeds to try on a smaller plan before it counts as passing. */
 const TRIES = 12;
@@ -12,20 +10,17 @@ const TRIES = 12;
  * Looks for a smaller plan that breaks the same kind of rule: fewer clients, callers, keys, operations and faults, and
  * less time. The search is deterministic.
  *
- * @param {Library} library
- * @param {Plan} plan
- * @param {string} kind of the violation
- * @param {number} [most] the maximum number of runs
+ * @param kind of the violation
+ * @param most the maximum number of runs
  */
-export async function shrink(library, plan, kind, most = 300) {
+export async function shrink(library: Library, plan: Plan, kind: string, most = 300) {
   let runs = 0;
-  const fails = async (/** @type {Plan} */ smaller) => {
+  const fails = async (smaller: Plan) => {
     const { violations } = await play(library, smaller);
     return violations[0]?.kind === kind;
   };
   for (let smallest = plan; ;) {
-    /** @type {Plan | undefined} */
-    let found;
+    let found: Plan | undefined;
     for (const smaller of smallerThan(smallest)) {
       for (let more = 0; more < TRIES && !found && runs < most; more++, runs++) {
         const other = { ...smaller, seed: (smaller.seed + more) % 2 ** 32 };
@@ -38,13 +33,8 @@ export async function shrink(library, plan, kind, most = 300) {
   }
 }
 
-/**
- * Yields plans that are each reduced in one way, largest reductions first.
- *
- * @param {Plan} plan
- * @returns {Generator<Plan>}
- */
-function* smallerThan(plan) {
+/** Yields plans that are each reduced in one way, largest reductions first. */
+function* smallerThan(plan: Plan): Generator<Plan> {
   const { ms, clients, callers, keys, operations, ttls, slow, lateGrants, clockError, aheadMs, faults, aimed } = plan;
   if (aimed) for (const volleys of fewer(aimed.volleys)) yield { ...plan, aimed: { ...aimed, volleys } };
   if (faults.length > 1) yield { ...plan, faults: faults.slice(0, faults.length >> 1) };
@@ -64,8 +54,8 @@ function* smallerThan(plan) {
   if (aheadMs > 0) yield { ...plan, aheadMs: 0 };
 }
 
-/** Yields half of the volleys, and once they're few, all faults but one. @param {import('./aimed/plan.ts').Volley[]} volleys */
-function* fewer(volleys) {
+/** Yields half of the volleys, and once they're few, all faults but one. */
+function* fewer(volleys: Volley[]) {
   if (volleys.length > 1) yield* [volleys.slice(0, volleys.length >> 1), volleys.slice(volleys.length >> 1)];
   if (volleys.length > 3) return;
   for (const aim of volleys.flatMap(({ aims }) => aims)) {

@@ -1,37 +1,25 @@
 import { FENCE } from './key-state.ts';
+import type { Fault, Plan } from './plan.ts';
+import type { RedisServer } from './redis/server.ts';
+import type { World } from './world/world.ts';
 
-/**
- * @typedef {import('./world/world.ts').World} World
- * @typedef {'lock is deleted' | 'lock expires' | 'queue is deleted'} Tampering
- */
+export type Tampering = 'lock is deleted' | 'lock expires' | 'queue is deleted';
 
-/**
- * Changes a key's data directly, as an operator or eviction can. Only the locks that this key has now may be lost.
- *
- * @param {World} world
- * @param {import('./plan.ts').Fault} fault
- */
-export function tamper(world, { kind, pick }) {
+/** Changes a key's data directly, as an operator or eviction can. Only the locks that this key has now may be lost. */
+export function tamper(world: World, { kind, pick }: Fault) {
   const { plan, scheduler, home, servers } = world;
   const key = tamperedKey(plan, pick);
-  const tampering = /** @type {Tampering} */ (kind);
+  const tampering = kind as Tampering;
   if (home) scheduler.as(home, () => inMemory(world, key, tampering));
   for (const server of servers) inRedis(world, server, key, tampering);
   return `"${key}": its ${kind}`;
 }
 
-/** @param {import('./plan.ts').Plan} plan @param {number} pick */
-export function tamperedKey({ mixed }, pick) {
+export function tamperedKey({ mixed }: Plan, pick: number) {
   return mixed?.keys[Math.floor(pick * mixed.keys.length)] ?? 'a';
 }
 
-/**
- * @param {World} world
- * @param {import('./redis/server.ts').RedisServer} server
- * @param {string} key
- * @param {Tampering} kind
- */
-function inRedis(world, server, key, kind) {
+function inRedis(world: World, server: RedisServer, key: string, kind: Tampering) {
   const { data } = server;
   const name = `lock:{${key}}`;
   if (kind === 'queue is deleted') return void data.entries.delete(`${name}:queue`);
@@ -47,9 +35,9 @@ function inRedis(world, server, key, kind) {
   if (!Array.isArray(holders) || !data.EXISTS(`${name}:queue`)) data.PEXPIRE(name, '1');
 }
 
-/** Uses the store's private members. @param {World} world @param {string} key @param {Tampering} kind */
-function inMemory({ store, ledger, library }, key, kind) {
-  const { holds, shares, queues, tokens } = /** @type {any} */ (store);
+/** Uses the store's private members. */
+function inMemory({ store, ledger, library }: World, key: string, kind: Tampering) {
+  const { holds, shares, queues, tokens } = store as any;
   if (kind === 'queue is deleted') {
     for (const each of [queues, shares.queues]) while (each.size(key) > 0) each.shift(key);
     return;

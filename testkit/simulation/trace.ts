@@ -1,4 +1,7 @@
 import { inspect } from 'node:util';
+import type { Arg } from './redis/server.ts';
+import type { Line } from './world/network.ts';
+import type { Scheduler } from './world/scheduler.ts';
 
 /** Matches a client's instance ID: its host, its process ID and 128 random bits. */
 const INSTANCE = /[\w.-]+-\d+-[0-9a-f]{32}/g;
@@ -8,35 +11,25 @@ const SILENT = ['SCRIPT', 'INFO', 'time'];
 
 /** A readable log of a run, with one line per event. */
 export class Trace {
-  /** @type {string[]} */
-  lines = [];
-  /** Machine names, keyed by their clients' instance IDs. @type {Map<string, string>} */
-  #names = new Map();
+  lines: string[] = [];
+  scheduler: Scheduler;
+  scripts: Map<string, string>;
+  /** Machine names, keyed by their clients' instance IDs. */
+  #names = new Map<string, string>();
 
-  /**
-   * @param {import('./world/scheduler.ts').Scheduler} scheduler
-   * @param {Map<string, string>} scripts script names, keyed by Lua source
-   */
-  constructor(scheduler, scripts) {
+  /** @param scripts script names, keyed by Lua source */
+  constructor(scheduler: Scheduler, scripts: Map<string, string>) {
     this.scheduler = scheduler;
     this.scripts = scripts;
   }
 
-  /** @param {string} line */
-  add(line) {
+  add(line: string) {
     const readable = line.replace(INSTANCE, (instance) => this.#names.get(instance) ?? instance);
     this.lines.push(`${this.scheduler.now.toFixed(2).padStart(10)} ms  ${readable}`);
   }
 
-  /**
-   * Logs a command and the server's reply.
-   *
-   * @param {import('./world/network.ts').Line} line
-   * @param {string} name
-   * @param {readonly import('./redis/server.ts').Arg[]} args
-   * @param {unknown} answer
-   */
-  answered({ machine, server }, name, args, answer) {
+  /** Logs a command and the server's reply. */
+  answered({ machine, server }: Line, name: string, args: readonly Arg[], answer: unknown) {
     if (SILENT.includes(name) || String(answer).startsWith('run_id:')) return;
     for (const [instance] of String(args).matchAll(INSTANCE)) {
       if (!this.#names.has(instance)) this.#names.set(instance, machine.name);

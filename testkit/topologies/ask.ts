@@ -1,34 +1,31 @@
 import { Redis } from 'ioredis';
-
-/** @typedef {import('../servers/server-process.ts').ServerProcess} ServerProcess */
+import type { ServerProcess } from '../servers/server-process.ts';
 
 /**
  * Sends one command over a new connection. Tests stop and restart servers, and a reconnecting client would block until
  * its server is back.
  *
- * @param {ServerProcess} server
- * @param {...(string | number)} command
- * @returns {Promise<unknown>} rejects on an error reply, or if the server doesn't reply within a second
+ * @returns rejects on an error reply, or if the server doesn't reply within a second
  */
-export function ask(server, ...command) {
+export function ask(server: ServerProcess, ...command: (string | number)[]): Promise<unknown> {
   return send(server, command, 1000);
 }
 
 /**
  * Like `ask` with a longer timeout, for a command to a running server that isn't retried. A busy machine can take over
  * a second.
- *
- * @type {typeof ask}
  */
-export const askPatiently = (server, ...command) => send(server, command, 20_000);
+export const askPatiently: typeof ask = (server, ...command) => send(server, command, 20_000);
 
 /**
  * Resends the command if the server closes the connection: a Sentinel kills all clients of a server whose role it changes.
- *
- * @param {ServerProcess} server @param {(string | number)[]} command @param {number} timeoutMs
- * @returns {Promise<unknown>}
  */
-async function send(server, command, timeoutMs, retries = 2) {
+async function send(
+  server: ServerProcess,
+  command: (string | number)[],
+  timeoutMs: number,
+  retries = 2,
+): Promise<unknown> {
   const [name = '', ...args] = command;
   const redis = new Redis({
     host: '127.0.0.1',
@@ -57,20 +54,12 @@ async function send(server, command, timeoutMs, retries = 2) {
   }
 }
 
-/**
- * @param {ServerProcess} server
- * @returns {Promise<boolean>} whether the server is a replica that is in sync with its master
- */
-export async function isInSync(server) {
+/** @returns whether the server is a replica that is in sync with its master */
+export async function isInSync(server: ServerProcess): Promise<boolean> {
   const info = String(await ask(server, 'INFO', 'replication'));
   return info.includes('master_link_status:up') && info.includes('master_sync_in_progress:0');
 }
 
-/**
- * @template {ServerProcess} T
- * @param {T[]} servers
- * @param {(server: T) => Promise<boolean>} condition
- */
-export async function all(servers, condition) {
+export async function all<T extends ServerProcess>(servers: T[], condition: (server: T) => Promise<boolean>) {
   return (await Promise.all(servers.map(condition))).every(Boolean);
 }

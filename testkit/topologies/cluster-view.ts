@@ -1,23 +1,21 @@
+import type { ServerProcess } from '../servers/server-process.ts';
 import { ask } from './ask.ts';
 
-/** @typedef {import('../servers/server-process.ts').ServerProcess} ServerProcess */
+/** A node, as listed by CLUSTER NODES. */
+export interface Member {
+  id: string;
+  port: number;
+  /** Such as `myself` and `master`. */
+  flags: string[];
+  /** The ID of a replica's master, or `-` for a master. */
+  masterId: string;
+  epoch: number;
+  connected: boolean;
+  slots: [first: number, last: number][];
+}
 
-/**
- * @typedef {object} Member a node, as listed by CLUSTER NODES
- * @property {string} id
- * @property {number} port
- * @property {string[]} flags such as `myself` and `master`
- * @property {string} masterId the ID of a replica's master, or `-` for a master
- * @property {number} epoch
- * @property {boolean} connected
- * @property {[first: number, last: number][]} slots
- */
-
-/**
- * @param {string} line of CLUSTER NODES
- * @returns {Member}
- */
-function parse(line) {
+/** @param line of CLUSTER NODES */
+function parse(line: string): Member {
   const [id = '', address = '', flags = '', masterId = '', , , epoch, link, ...slots] = line.split(' ');
   return {
     id,
@@ -35,21 +33,14 @@ function parse(line) {
   };
 }
 
-/**
- * @param {ServerProcess} node
- * @returns {Promise<Member[]>} the cluster as this node sees it
- */
-export async function viewOf(node) {
+/** @returns the cluster as this node sees it */
+export async function viewOf(node: ServerProcess): Promise<Member[]> {
   const text = String(await ask(node, 'CLUSTER', 'NODES'));
   return text.trim().split('\n').map(parse);
 }
 
-/**
- * @template {ServerProcess} T
- * @param {T[]} nodes
- * @returns {Promise<{ node: T, self: Member }[]>} the nodes that reply, each with its view of itself
- */
-export async function selfViews(nodes) {
+/** @returns the nodes that reply, each with its view of itself */
+export async function selfViews<T extends ServerProcess>(nodes: T[]): Promise<{ node: T; self: Member }[]> {
   const views = await Promise.allSettled(
     nodes.map(async (node) => {
       const self = (await viewOf(node)).find(({ flags }) => flags.includes('myself'));
@@ -60,15 +51,10 @@ export async function selfViews(nodes) {
   return views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []));
 }
 
-/**
- * @param {Member} member
- * @param {number} slot
- */
-export function owns({ flags, slots }, slot) {
+export function owns({ flags, slots }: Member, slot: number) {
   return flags.includes('master') && slots.some(([first, last]) => first <= slot && slot <= last);
 }
 
-/** @param {ServerProcess} node */
-export async function idOf(node) {
+export async function idOf(node: ServerProcess) {
   return String(await ask(node, 'CLUSTER', 'MYID'));
 }

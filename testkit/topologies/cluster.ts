@@ -1,21 +1,22 @@
-import { startRedis } from '../servers/redis-server.ts';
+import { startRedis, type RedisServer, type StartRedisOptions } from '../servers/redis-server.ts';
 import { until } from '../until.ts';
 import { ask, isInSync } from './ask.ts';
 import { idOf, owns, selfViews, viewOf } from './cluster-view.ts';
 import { allSee, formCluster } from './form-cluster.ts';
 import { diskless, stopAll, together } from './nodes.ts';
 
-/** @typedef {import('../servers/redis-server.ts').RedisServer} RedisServer */
-
 /** Redis gives up a manual failover after 5 s without a word, as when a master has voted a moment ago. */
 const FAILOVER_MS = 6_000;
 
 /** A private Redis Cluster. Its methods query the reachable nodes, so they work while other nodes are down. */
 export class Cluster {
-  /** @param {RedisServer[]} nodes the masters as started, then the replicas in the same order */
-  constructor(nodes) {
+  nodes: RedisServer[];
+  /** The addresses that a user passes in the connection options. */
+  seeds;
+
+  /** @param nodes the masters as started, then the replicas in the same order */
+  constructor(nodes: RedisServer[]) {
     this.nodes = nodes;
-    /** The addresses that a user passes in the connection options. */
     this.seeds = nodes.map(({ port }) => ({ host: '127.0.0.1', port }));
   }
 
@@ -23,8 +24,7 @@ export class Cluster {
     return this.nodes.filter(({ pid }) => pid !== undefined);
   }
 
-  /** @param {number} slot */
-  async masterOf(slot) {
+  async masterOf(slot: number) {
     const owners = (await selfViews(this.#running)).filter(({ self }) => owns(self, slot));
     // A replaced master may still claim the slot, so take the highest epoch.
     const [newest] = owners.sort((a, b) => b.self.epoch - a.self.epoch);
@@ -32,8 +32,8 @@ export class Cluster {
     return newest.node;
   }
 
-  /** @param {RedisServer} server a master, which may be down */
-  async replicaOf(server) {
+  /** @param server a master, which may be down */
+  async replicaOf(server: RedisServer) {
     const views = await selfViews(this.#running);
     for (const { node, self } of views) {
       if (self.flags.includes('slave') && (await this.#portOf(node, self.masterId)) === server.port) return node;
@@ -44,34 +44,26 @@ export class Cluster {
   /**
    * Moves a slot and its keys, and returns when all nodes know the new owner.
    *
-   * @param {number} slot
-   * @param {RedisServer} to a master
+   * @param to a master
    */
-  async moveSlot(slot, to) {
+  async moveSlot(slot: number, to: RedisServer) {
     await this.beginMove(slot, to);
     await this.finishMove(slot, to);
   }
 
   /**
    * Starts migrating a slot. The old master keeps its keys for now, and replies ASK for any key that it doesn't have.
-   *
-   * @param {number} slot
-   * @param {RedisServer} to
    */
-  async beginMove(slot, to) {
+  async beginMove(slot: number, to: RedisServer) {
     const from = await this.masterOf(slot);
     await ask(to, 'CLUSTER', 'SETSLOT', slot, 'IMPORTING', await idOf(from));
     await ask(from, 'CLUSTER', 'SETSLOT', slot, 'MIGRATING', await idOf(to));
   }
 
-  /**
-   * @param {number} slot
-   * @param {RedisServer} to
-   */
-  async finishMove(slot, to) {
+  async finishMove(slot: number, to: RedisServer) {
     const from = await this.masterOf(slot);
     for (;;) {
-      const keys = /** @type {string[]} */ (await ask(from, 'CLUSTER', 'GETKEYSINSLOT', slot, 100));
+      const keys = (await ask(from, 'CLUSTER', 'GETKEYSINSLOT', slot, 100)) as string[];
       if (keys.length === 0) break;
       await ask(from, 'MIGRATE', '127.0.0.1', to.port, '', 0, 1000, 'KEYS', ...keys);
     }
@@ -91,10 +83,8 @@ export class Cluster {
   /**
    * Promotes a replica while its master is up. Returns when all nodes see the new master and the old master is in sync
    * as its replica.
-   *
-   * @param {RedisServer} replica
    */
-  async failover(replica) {
+  async failover(replica: RedisServer) {
     const [view] = await selfViews([replica]);
     if (!view?.self.flags.includes('slave')) throw new Error(`The node at port ${replica.port} is no replica`);
     const { id, masterId } = view.self;
@@ -123,21 +113,14 @@ export class Cluster {
     return this.stop();
   }
 
-  /**
-   * @param {RedisServer} node the node to query
-   * @param {string} id
-   */
-  async #portOf(node, id) {
+  /** @param node the node to query */
+  async #portOf(node: RedisServer, id: string) {
     return (await viewOf(node)).find((member) => member.id === id)?.port;
   }
 }
 
-/**
- * Starts a server in cluster mode, without joining it to a cluster.
- *
- * @param {Omit<import('../servers/redis-server.ts').StartRedisOptions, 'port'>} [options]
- */
-export function startClusterNode({ args = [], ...options } = {}) {
+/** Starts a server in cluster mode, without joining it to a cluster. */
+export function startClusterNode({ args = [], ...options }: Omit<StartRedisOptions, 'port'> = {}) {
   // A master that loses its last slot remains a master.
   const roles = '--cluster-allow-replica-migration no';
   const own = `--cluster-enabled yes --cluster-node-timeout 1500 --cluster-require-full-coverage yes ${roles}`;
@@ -147,14 +130,18 @@ export function startClusterNode({ args = [], ...options } = {}) {
 /**
  * Starts a cluster. Returns when every node says that its state is ok and knows all others, and the replicas are in
  * sync.
- *
- * @param {object} [options]
- * @param {number} [options.masters]
- * @param {number} [options.replicasPerMaster]
- * @param {string[]} [options.args]
- * @param {string} [options.program] such as `findValkeyServer()`
  */
-export async function startCluster({ masters = 3, replicasPerMaster = 1, ...options } = {}) {
+export async function startCluster({
+  masters = 3,
+  replicasPerMaster = 1,
+  ...options
+}: {
+  masters?: number;
+  replicasPerMaster?: number;
+  args?: string[];
+  /** Such as `findValkeyServer()`. */
+  program?: string;
+} = {}) {
   const count = masters * (1 + replicasPerMaster);
   const nodes = await together(Array.from({ length: count }, () => startClusterNode(options)));
   try {

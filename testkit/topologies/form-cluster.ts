@@ -1,36 +1,29 @@
+import type { ServerProcess } from '../servers/server-process.ts';
 import { until } from '../until.ts';
 import { all, ask, askPatiently, isInSync } from './ask.ts';
-import { idOf, viewOf } from './cluster-view.ts';
-
-/** @typedef {import('../servers/server-process.ts').ServerProcess} ServerProcess */
+import { idOf, viewOf, type Member } from './cluster-view.ts';
 
 export const slotCount = 16_384;
 
-/**
- * @param {ServerProcess[]} nodes
- * @param {(members: import('./cluster-view.ts').Member[]) => boolean} condition
- */
-export function allSee(nodes, condition) {
+export function allSee(nodes: ServerProcess[], condition: (members: Member[]) => boolean) {
   return all(nodes, async (node) => condition(await viewOf(node)));
 }
 
-/** @param {ServerProcess} node */
-async function isOk(node) {
+async function isOk(node: ServerProcess) {
   return String(await ask(node, 'CLUSTER', 'INFO')).includes('cluster_state:ok');
 }
 
 /**
  * Makes a cluster of servers that do not know each other yet.
  *
- * @param {ServerProcess[]} masters
- * @param {ServerProcess[]} replicas assigned to the masters round-robin
+ * @param replicas assigned to the masters round-robin
  */
-export async function formCluster(masters, replicas) {
+export async function formCluster(masters: ServerProcess[], replicas: ServerProcess[]) {
   const nodes = [...masters, ...replicas];
   await Promise.all(nodes.map((node, i) => askPatiently(node, 'CLUSTER', 'SET-CONFIG-EPOCH', i + 1)));
-  const start = (/** @type {number} */ i) => Math.round((i * slotCount) / masters.length);
+  const start = (i: number) => Math.round((i * slotCount) / masters.length);
   // Redis 6.2 has no ADDSLOTSRANGE.
-  const slots = (/** @type {number} */ i) => [...Array(start(i + 1)).keys()].slice(start(i));
+  const slots = (i: number) => [...Array(start(i + 1)).keys()].slice(start(i));
   await Promise.all(masters.map((master, i) => askPatiently(master, 'CLUSTER', 'ADDSLOTS', ...slots(i))));
   // Introduce every pair of nodes, which is faster than waiting for gossip.
   await Promise.all(

@@ -1,13 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { findRedisServer } from '../servers/find-binary.mjs';
-import { startRedis } from '../servers/redis-server.ts';
+import { startRedis, type RedisServer } from '../servers/redis-server.ts';
 import { ServerProcess, startServer } from '../servers/server-process.ts';
 import { until } from '../until.ts';
 import { all, ask, askPatiently, isInSync } from './ask.ts';
 import { diskless, stopAll, together } from './nodes.ts';
-
-/** @typedef {import('../servers/redis-server.ts').RedisServer} RedisServer */
 
 const name = 'locks';
 
@@ -16,12 +14,8 @@ class SentinelServer extends ServerProcess {
   #program;
   #file;
 
-  /**
-   * @param {string} program
-   * @param {number} port
-   * @param {string[]} watches lines for the config file
-   */
-  constructor(program, port, watches) {
+  /** @param watches lines for the config file */
+  constructor(program: string, port: number, watches: string[]) {
     super(port);
     this.#program = program;
     this.#file = join(this.directory, 'sentinel.conf');
@@ -29,49 +23,44 @@ class SentinelServer extends ServerProcess {
     writeFileSync(this.#file, lines.join('\n'));
   }
 
-  /** @override */
-  command() {
+  override command() {
     return { program: this.#program, args: [this.#file, '--sentinel'], ready: /Sentinel ID is/ };
   }
 
   /** The port of the master that this Sentinel reports. */
   async masterPort() {
-    const [, port] = /** @type {string[]} */ (await ask(this, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name));
+    const [, port] = (await ask(this, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name)) as string[];
     return Number(port);
   }
 
-  /**
-   * @param {number} replicas
-   * @param {number} sentinels
-   */
-  async knowsAll(replicas, sentinels) {
+  async knowsAll(replicas: number, sentinels: number) {
     const master = fields(await ask(this, 'SENTINEL', 'MASTER', name));
     // A Sentinel hears of another before it connects to it. Until then, clients skip the other as `disconnected`.
-    const others = /** @type {unknown[]} */ (await ask(this, 'SENTINEL', 'SENTINELS', name)).map(fields);
+    const others = ((await ask(this, 'SENTINEL', 'SENTINELS', name)) as unknown[]).map(fields);
     const connected = others.filter((one) => one.flags === 'sentinel');
     if (master.flags !== 'master' || connected.length !== sentinels - 1) return false;
-    const known = /** @type {unknown[]} */ (await ask(this, 'SENTINEL', 'REPLICAS', name)).map(fields);
+    const known = ((await ask(this, 'SENTINEL', 'REPLICAS', name)) as unknown[]).map(fields);
     const healthy = known.filter((one) => one.flags === 'slave' && one['master-link-status'] === 'ok');
     return healthy.length === replicas;
   }
 }
 
-/** @param {unknown} reply */
-function fields(reply) {
-  const flat = /** @type {string[]} */ (reply);
+function fields(reply: unknown) {
+  const flat = reply as string[];
   return Object.fromEntries(flat.flatMap((field, i) => (i % 2 === 0 ? [[field, flat[i + 1] ?? '']] : [])));
 }
 
 /** A master with replicas, and sentinels that watch them. */
 export class SentinelGroup {
-  /**
-   * @param {RedisServer[]} nodes the data servers: the initial master, then the replicas
-   * @param {SentinelServer[]} sentinels
-   */
-  constructor(nodes, sentinels) {
+  nodes: RedisServer[];
+  sentinels: SentinelServer[];
+  /** ioredis' options. */
+  connection;
+
+  /** @param nodes the data servers: the initial master, then the replicas */
+  constructor(nodes: RedisServer[], sentinels: SentinelServer[]) {
     this.nodes = nodes;
     this.sentinels = sentinels;
-    /** ioredis' options. */
     this.connection = { sentinels: sentinels.map(({ port }) => ({ host: '127.0.0.1', port })), name };
   }
 
@@ -104,7 +93,7 @@ export class SentinelGroup {
 
   /** Starts a manual failover, as soon as the first Sentinel knows a replica to promote. */
   async failOver() {
-    const leader = /** @type {SentinelServer} */ (this.sentinels[0]);
+    const leader = this.sentinels[0] as SentinelServer;
     await until('a failover starts', async () => (await askPatiently(leader, 'SENTINEL', 'FAILOVER', name)) === 'OK');
   }
 
@@ -118,20 +107,23 @@ export class SentinelGroup {
 /**
  * Starts a master with replicas, and sentinels that replace it within seconds when it is gone. Returns when the
  * replicas are in sync and every sentinel knows them and the other sentinels.
- *
- * @param {object} [options]
- * @param {number} [options.replicas]
- * @param {number} [options.sentinels]
- * @param {number} [options.downAfterMs] how long the master must be unreachable before it is replaced
- * @param {string[]} [options.args] of the data servers
- * @param {string} [options.program] of all servers, such as `findValkeyServer()`
  */
-export async function startSentinelGroup(options = {}) {
+export async function startSentinelGroup(
+  options: {
+    replicas?: number;
+    sentinels?: number;
+    /** How long the master must be unreachable before it is replaced. */
+    downAfterMs?: number;
+    /** Of the data servers. */
+    args?: string[];
+    /** Of all servers, such as `findValkeyServer()`. */
+    program?: string;
+  } = {},
+) {
   const { replicas: replicaCount = 2, sentinels: sentinelCount = 3, downAfterMs = 1_000 } = options;
   const { args = [], program = findRedisServer() } = options;
   if (!program) throw new Error('There is no redis-server here: run npm run setup');
-  /** @type {ServerProcess[]} */
-  const started = [];
+  const started: ServerProcess[] = [];
   try {
     const master = await startRedis({ program, args: [...diskless, ...args] });
     started.push(master);
@@ -145,7 +137,7 @@ export async function startSentinelGroup(options = {}) {
       `sentinel down-after-milliseconds ${name} ${downAfterMs}`,
       `sentinel failover-timeout ${name} 5000`,
     ];
-    const create = (/** @type {number} */ port) => new SentinelServer(program, port, watches);
+    const create = (port: number) => new SentinelServer(program, port, watches);
     const sentinels = await together(Array.from({ length: sentinelCount }, () => startServer(create)));
     started.push(...sentinels);
     const group = new SentinelGroup([master, ...replicas], sentinels);

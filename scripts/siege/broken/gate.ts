@@ -4,8 +4,7 @@ import { moduleOfApp } from './app.ts';
 
 const { Gate } = await moduleOfApp('queued/gate.js');
 
-/** @this {any} a Gate @param {number} voucherId @param {number} userId */
-Gate.prototype.reserve = async function (voucherId, userId) {
+Gate.prototype.reserve = async function (this: any, voucherId: number, userId: number) {
   const { client, runId } = this.redis;
   const [gate, buyers] = [this.gateKey(voucherId), this.buyersKey(voucherId)];
   const [server, stock] = await client.hmget(gate, 'server', 'stock');

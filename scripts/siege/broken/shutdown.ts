@@ -8,8 +8,7 @@ const { OrderWorker } = await moduleOfApp('queued/order.worker.js');
 const stop = OrderWorker.prototype.onModuleDestroy;
 
 Object.assign(LockService.prototype, {
-  /** @this {LockService} */
-  onModuleInit() {
+  onModuleInit(this: LockService) {
     const drain = this.drain.bind(this);
     OrderWorker.prototype.onModuleDestroy = async function () {
       await Promise.all([drain(), sleep(2_000)]);

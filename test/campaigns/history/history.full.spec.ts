@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { checkHistory, type HoldRecord, type Violation } from '../../../testkit/history/history.ts';
+import type { HoldRecord } from '../../../testkit/history/critical-section.ts';
+import { checkHistory, type Violation } from '../../../testkit/history/history.ts';
 
 /** A hold of `who`; the tokens of these histories are small. */
 function hold(who: string, token: number, from: number, until: number, more: Partial<HoldRecord> = {}): HoldRecord {

@@ -20,6 +20,6 @@ test(`the built package loads ioredis ${wanted}, also in a process without flags
 
 test.each(['test', 'chaos'])('npm run %s fails if it would load another version than TEST_IOREDIS names', (name) => {
   const env = { TEST_IOREDIS: '4' };
-  const { status, stderr } = spawnSync(process.execPath, [`scripts/${name}/index.mjs`, '--help'], { cwd: root, env });
+  const { status, stderr } = spawnSync(process.execPath, [`scripts/${name}/index.ts`, '--help'], { cwd: root, env });
   expect([status, String(stderr)]).toEqual([1, expect.stringContaining(`TEST_IOREDIS is 4, but "." loads ${wanted}.`)]);
 });

@@ -1,33 +1,38 @@
 import { EVENT } from '../events.ts';
 import { linesOf, restart, shutDown } from '../faults.ts';
+import type { RedisServer } from '../redis/server.ts';
+import type { Line } from '../world/network.ts';
+import type { Node } from '../world/world.ts';
+import type { AimedWorld as World } from './aimed-world.ts';
+import type { Aim, Volley } from './plan.ts';
 
-/**
- * @typedef {import('./aimed-world.ts').AimedWorld} World
- * @typedef {import('../world/network.ts').Line} Line
- * @typedef {import('../redis/server.ts').RedisServer} RedisServer
- * @typedef {import('./plan.ts').Aim} Aim
- *
- * @typedef {object} Target
- * @property {World} world
- * @property {import('../world/world.ts').Node} node
- * @property {string} key
- * @property {RedisServer[]} servers
- * @property {Line[]} lines from the node to those servers
- * @property {number} until in ms of true time
- *
- * @typedef {object} Call a call that a volley follows
- * @property {Line} line
- * @property {string} key
- * @property {Aim[]} aims those that are still to come
- * @property {number} seen how many messages have matched the next one
- * @property {number} until in ms of true time
- */
+interface Target {
+  world: World;
+  node: Node;
+  key: string;
+  servers: RedisServer[];
+  /** From the node to those servers. */
+  lines: Line[];
+  /** In ms of true time. */
+  until: number;
+}
+
+/** A call that a volley follows. */
+interface Call {
+  line: Line;
+  key: string;
+  /** Those that are still to come. */
+  aims: Aim[];
+  /** How many messages have matched the next one. */
+  seen: number;
+  /** In ms of true time. */
+  until: number;
+}
 
 /** How long a volley follows its call after a fault has ended, in ms. It exceeds the longest backoff. */
 const FOLLOWS_MS = 2_000;
 
-/** @type {Record<Aim['kind'], (target: Target) => unknown>} */
-const FAULTS = {
+const FAULTS: Record<Aim['kind'], (target: Target) => unknown> = {
   stall: ({ lines, until }) => lines.forEach((line) => (line.heldUntil = until)),
   'late replies': ({ lines, until }) => lines.forEach((line) => line.holdReplies(until)),
   'lost messages': ({ lines, until }) => lines.forEach((line) => (line.deafUntil = until)),
@@ -48,21 +53,20 @@ const FAULTS = {
  * about the same key to the same server, because a call can change its member.
  */
 export class AimedFaults {
-  /** @type {Call[]} */
-  #calls = [];
+  world: World;
+  volleys;
+  #calls: Call[] = [];
 
-  /** @param {World} world @param {import('./plan.ts').Volley[]} volleys */
-  constructor(world, volleys) {
+  constructor(world: World, volleys: Volley[]) {
     this.world = world;
     this.volleys = [...volleys];
   }
 
-  /** @param {Aim['on']} on @param {Line} line @param {string} script @param {readonly unknown[]} args */
-  see(on, line, script, args) {
+  see(on: Aim['on'], line: Line, script: string, args: readonly unknown[]) {
     const { volleys, world } = this;
     const { now } = world.scheduler;
     if (world.isOver) return;
-    const matches = (/** @type {Aim | undefined} */ aim) => aim?.on === on && script.endsWith(aim.script);
+    const matches = (aim: Aim | undefined) => aim?.on === on && script.endsWith(aim.script);
     // A volley that still waits when the next is due is dropped, or they would pile up.
     const due = volleys.findLastIndex(({ at }) => at <= now);
     if (matches(volleys[due]?.aims[0])) {
@@ -85,8 +89,7 @@ export class AimedFaults {
     }
   }
 
-  /** @param {Aim} aim @param {Line} line @param {string} redisKey @param {string} message */
-  #hit({ kind, reach, ms }, { machine, server }, redisKey, message) {
+  #hit({ kind, reach, ms }: Aim, { machine, server }: Line, redisKey: string, message: string) {
     const { world } = this;
     const node = [...world.nodes, ...world.leaving].find((each) => each.machine === machine);
     if (!node) return;

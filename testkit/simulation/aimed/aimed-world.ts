@@ -1,16 +1,13 @@
 import { FENCE } from '../key-state.ts';
-import { World } from '../world/world.ts';
+import { World, type Node } from '../world/world.ts';
 import { AimedFaults } from './aimed-faults.ts';
 import { HoldingRules } from './holding-rules.ts';
-
-/** @typedef {import('../world/world.ts').Node} Node */
 
 /** A world in which faults are aimed at the commands of a call, and operators force releases. */
 export class AimedWorld extends World {
   rules = new HoldingRules(this);
 
-  /** @param {ConstructorParameters<typeof World>} args */
-  constructor(...args) {
+  constructor(...args: ConstructorParameters<typeof World>) {
     super(...args);
     const faults = new AimedFaults(this, this.plan.aimed?.volleys ?? []);
     const hasLimits = this.plan.operations.includes('batch') || this.plan.topology === 'redlock';
@@ -33,21 +30,19 @@ export class AimedWorld extends World {
     };
   }
 
-  /** @override @param {Node} node */
-  begin(node) {
+  override begin(node: Node) {
     this.rules.watch(node);
     super.begin(node);
   }
 
-  /** @override @param {Node} node */
-  async closeNode(node) {
+  override async closeNode(node: Node) {
     await super.closeNode(node);
     this.rules.closed(node);
     this.freeKeys.aftermath.closed(node);
   }
 
-  /** Lets an operator force the release of a key, from any process. @param {string} key */
-  force(key) {
+  /** Lets an operator force the release of a key, from any process. */
+  force(key: string) {
     const node = this.nodes[Math.floor(this.random() * this.nodes.length)];
     if (!node) return;
     this.visit(node, 'an operator', async ({ client }) => {

@@ -1,35 +1,32 @@
 import { inspect } from 'node:util';
+import type { LockLostError } from 'nestjs-redis-lock';
 import { later } from '../faults.ts';
 import { holdersOn } from '../key-state.ts';
 import { leasedAtOf, Violation } from '../ledger.ts';
 import { TIMEOUT_MS } from '../recovery-rules.ts';
 import { coreOf } from '../core-of.ts';
-
-/**
- * @typedef {import('../world/world.ts').Node} Node
- * @typedef {import('../redis/server.ts').RedisServer} Server
- */
+import type { RedisServer as Server } from '../redis/server.ts';
+import type { Node, World } from '../world/world.ts';
 
 /** How long the last commands of a closed client take to arrive, in ms. */
 const ARRIVED_MS = 50;
 
 /** Checks that no lock is taken away without a cause, used after its forced release, or kept without a holder. */
 export class HoldingRules {
-  /** When each node started, in ms of true time. @type {Map<string, number>} */
-  #startedAt = new Map();
-  /** The servers on which a renewal has missed a hold, by `<member>/<token>`. @type {Map<string, Set<Server>>} */
-  #missedOn = new Map();
+  world: World;
+  /** When each node started, in ms of true time. */
+  #startedAt = new Map<string, number>();
+  /** The servers on which a renewal has missed a hold, by `<member>/<token>`. */
+  #missedOn = new Map<string, Set<Server>>();
 
-  /** @param {import('../world/world.ts').World} world */
-  constructor(world) {
+  constructor(world: World) {
     this.world = world;
   }
 
-  /** @param {Node} node */
-  watch({ name, client, machine }) {
+  watch({ name, client, machine }: Node) {
     const { world } = this;
     this.#startedAt.set(name, world.scheduler.now);
-    const { keeper, deps } = /** @type {any} */ (coreOf(client).engine);
+    const { keeper, deps } = coreOf(client).engine as any;
     const close = client.close.bind(client);
     let closedAt = Infinity;
     client.close = async () => {
@@ -39,7 +36,7 @@ export class HoldingRules {
     const [onLost, onForcedRelease, startHold] = ['onLost', 'onForcedRelease', 'startHold'].map((method) =>
       keeper[method].bind(keeper),
     );
-    keeper.onLost = (/** @type {any} */ hold, /** @type {import('nestjs-redis-lock').LockLostError} */ error) => {
+    keeper.onLost = (hold: any, error: LockLostError) => {
       const { key, member, token, remainingMs } = hold.lease;
       const lock = `"${key}" (token ${token})`;
       // A process that was paused in its own shutdown wakes after the drain, with a release that still awaits its reply.
@@ -63,11 +60,11 @@ export class HoldingRules {
     };
     // A caller whose reply is under way can't know of a forced release, so the rule begins with the notice.
     const told = new Set();
-    keeper.onForcedRelease = (/** @type {{ member: string }} */ notice) => {
+    keeper.onForcedRelease = (notice: { member: string }) => {
       told.add(notice.member);
       return onForcedRelease(notice);
     };
-    keeper.startHold = (/** @type {any[]} */ ...args) => {
+    keeper.startHold = (...args: any[]) => {
       const [{ settings }, { key, member, token, serialized }] = args;
       // A single attempt or a join isn't in the inbox, so it misses a notice that overtakes its reply.
       const listens = settings.waitMs > 0 && settings.maxWaiters !== 0 && !serialized;
@@ -77,8 +74,8 @@ export class HoldingRules {
     };
   }
 
-  /** Notes the holds that a Redlock server is about to renew, but lacks. @param {Server} server @param {string[]} args */
-  renews(server, args) {
+  /** Notes the holds that a Redlock server is about to renew, but lacks. */
+  renews(server: Server, args: string[]) {
     server.tick(this.world.scheduler.now);
     const keys = args.filter((arg) => arg.endsWith('}'));
     for (const owner of args.filter((arg) => /\/\d+$/.test(arg))) {
@@ -87,8 +84,8 @@ export class HoldingRules {
     }
   }
 
-  /** Checks that a client that has closed holds nothing in Redis, unless a fault has left it there. @param {Node} node */
-  closed({ name, client }) {
+  /** Checks that a client that has closed holds nothing in Redis, unless a fault has left it there. */
+  closed({ name, client }: Node) {
     const { plan, servers, scheduler, recovery, library, freeKeys } = this.world;
     later(this.world, ARRIVED_MS, () => {
       // What a fault leaves behind lasts for one lease, and longer if the server's clock is set back.
@@ -107,18 +104,13 @@ export class HoldingRules {
     });
   }
 
-  /** @param {string} kind @param {string} what */
-  #broken(kind, what) {
+  #broken(kind: string, what: string) {
     this.world.violated(new Violation(kind, what));
   }
 }
 
-/**
- * Whether a holder's name contains `text`. Holds are fields, while a cooldown names its member in a value.
- *
- * @param {Server} server @param {string} key @param {string} text
- */
-function holds({ data }, key, text) {
+/** Whether a holder's name contains `text`. Holds are fields, while a cooldown names its member in a value. */
+function holds({ data }: Server, key: string, text: string) {
   const value = data.entries.get(key)?.value;
   return inspect(value instanceof Map ? [...value.keys()] : value).includes(text);
 }

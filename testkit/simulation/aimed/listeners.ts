@@ -1,21 +1,21 @@
+import type { LockHandle } from 'nestjs-redis-lock';
+import type { Caller } from '../callers.ts';
 import { shutDown } from '../faults.ts';
 import { ALONE } from '../ledger.ts';
+import type { Request } from '../operations.ts';
+import type { AimedWorld } from './aimed-world.ts';
 
-const EVENTS = /** @type {const} */ (['acquired', 'released', 'refused', 'lost']);
+const EVENTS = ['acquired', 'released', 'refused', 'lost'] as const;
 
 /**
  * Makes a call that a listener interferes with. Listeners run in the middle of the client's own steps, also those for
  * other callers.
- *
- * @param {import('../callers.ts').Caller} caller
- * @param {import('../operations.ts').Request} request
  */
-export async function listen(caller, { key, options }) {
+export async function listen(caller: Caller, { key, options }: Request) {
   const { client, node, name } = caller;
-  const world = /** @type {import('./aimed-world.ts').AimedWorld} */ (caller.world);
+  const world = caller.world as AimedWorld;
   const controller = new AbortController();
-  /** @type {import('nestjs-redis-lock').LockHandle | undefined} */
-  let held;
+  let held: LockHandle | undefined;
   const reactions = {
     abort: () => controller.abort(),
     release: () => void (caller.releasedEarly = held)?.release(),
@@ -23,7 +23,7 @@ export async function listen(caller, { key, options }) {
     close: () => world.isOver || shutDown(world, node),
   };
   const event = caller.any(EVENTS);
-  const reaction = caller.any(/** @type {const} */ (['abort', 'abort', 'release', 'release', 'force', 'close']));
+  const reaction = caller.any(['abort', 'abort', 'release', 'release', 'force', 'close'] as const);
   const listener = () => {
     world.trace?.add(`${name} hears "${event}", and reacts: ${reaction}`);
     reactions[reaction]();

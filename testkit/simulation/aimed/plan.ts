@@ -1,31 +1,38 @@
 import { randomOf } from '../../campaign/plan.ts';
 import { WAITS } from '../callers.ts';
 import { READERS } from '../operations.ts';
-import { planOf } from '../plan.ts';
+import { planOf, type Plan, type Topology } from '../plan.ts';
 import { TIMEOUT_MS } from '../recovery-rules.ts';
 
-/**
- * @typedef {import('../plan.ts').Plan} Plan
- *
- * @typedef {object} Aim a fault that a command or its reply sets off
- * @property {typeof KINDS[number] | typeof LONG_KINDS[number] | 'abort'} kind
- * @property {string} script the end of the script's name, `eval` for a resend, or empty for any
- * @property {'command' | 'reply'} on
- * @property {number} nth which such message after the previous fault of the volley; 0 for the same one. The first
- *   fault ignores it
- * @property {number} reach the fraction of the servers that it affects
- * @property {number} ms
- *
- * @typedef {object} Volley up to three faults that hit one call
- * @property {number} at from when it waits for its first message, in ms
- * @property {Aim[]} aims
- *
- * @typedef {object} AimedPlan
- * @property {number} paceMs the longest pause and the longest work of a caller
- * @property {number} [nodeTimeout] in ms
- * @property {number} [permits] of the lock that batches take: 1 for a plain lock, `READERS` for a read/write lock
- * @property {Volley[]} volleys
- */
+/** A fault that a command or its reply sets off. */
+export interface Aim {
+  kind: (typeof KINDS)[number] | (typeof LONG_KINDS)[number] | 'abort';
+  /** The end of the script's name, `eval` for a resend, or empty for any. */
+  script: string;
+  on: 'command' | 'reply';
+  /** Which such message after the previous fault of the volley; 0 for the same one. The first fault ignores it. */
+  nth: number;
+  /** The fraction of the servers that it affects. */
+  reach: number;
+  ms: number;
+}
+
+/** Up to three faults that hit one call. */
+export interface Volley {
+  /** From when it waits for its first message, in ms. */
+  at: number;
+  aims: Aim[];
+}
+
+export interface AimedPlan {
+  /** The longest pause and the longest work of a caller. */
+  paceMs: number;
+  /** In ms. */
+  nodeTimeout?: number;
+  /** Of the lock that batches take: 1 for a plain lock, `READERS` for a read/write lock. */
+  permits?: number;
+  volleys: Volley[];
+}
 
 /** Tests rely on the plans of the seeds below this. */
 const FIRST_SEED = 1_000;
@@ -34,7 +41,7 @@ const FIRST_SEED = 1_000;
 const FIRST_BATCH_SEED = 2_000;
 
 /** Delays count three times, since they alone let the steps of a call overtake each other. */
-const KINDS = /** @type {const} */ ([
+const KINDS = [
   'stall',
   'stall',
   'stall',
@@ -48,17 +55,10 @@ const KINDS = /** @type {const} */ ([
   'server forgets scripts',
   'replace',
   'force',
-]);
+] as const;
 
 /** The faults of the plans with batches. */
-const LONG_KINDS = /** @type {const} */ ([
-  'stall',
-  'lost messages',
-  'stop',
-  'replace',
-  'server stops',
-  'server restarts',
-]);
+const LONG_KINDS = ['stall', 'lost messages', 'stop', 'replace', 'server stops', 'server restarts'] as const;
 
 /** In ms. */
 const NODE_TIMEOUTS = [50, 200, 500, 1_000, 2_000];
@@ -75,31 +75,25 @@ const SCRIPTS = {
 /**
  * Builds the default plan for a seed. Three in four have aimed faults, and a few slow callers, so that a lock is still
  * held when a delayed command arrives.
- *
- * @param {number} seed
- * @param {import('../plan.ts').Topology} [topology]
- * @returns {Plan}
  */
-export function usualPlanOf(seed, topology) {
+export function usualPlanOf(seed: number, topology?: Topology): Plan {
   const plan = planOf(seed, topology);
   const random = randomOf(seed ^ 0xa13ed);
   if (seed < FIRST_SEED || random() < 0.25) return plan;
-  /** @template T @param {readonly T[]} values */
-  const oneOf = (values) => /** @type {T} */ (values[Math.floor(random() * values.length)]);
+  const oneOf = <T>(values: readonly T[]) => values[Math.floor(random() * values.length)] as T;
   const isRedlock = plan.topology === 'redlock';
   // A draw would change the other Redlock plans, on which tests rely.
   if (seed >= FIRST_BATCH_SEED && (isRedlock ? seed % 3 === 0 : plan.topology === 'single' && random() < 0.33))
     return batchPlanOf(plan, random, oneOf);
-  /** @template T @param {readonly T[]} values */
-  const someOf = (values) => [oneOf(values), ...values.filter(() => random() < 0.25)];
+  const someOf = <T>(values: readonly T[]) => [oneOf(values), ...values.filter(() => random() < 0.25)];
   const nodeTimeout = isRedlock ? oneOf(NODE_TIMEOUTS) : undefined;
   const limits = [[TIMEOUT_MS], [nodeTimeout ?? TIMEOUT_MS], WAITS.filter((ms) => ms < 10_000), plan.ttls];
   const [kinds, scripts] = [someOf(KINDS), someOf(SCRIPTS[isRedlock ? 'redlock' : 'single'])];
-  /** @param {number} index in its volley @returns {Aim} */
-  const aim = (index) => ({
+  /** @param index in its volley */
+  const aim = (index: number): Aim => ({
     kind: oneOf(kinds),
     script: index > 0 && random() < 0.6 ? '' : oneOf(scripts),
-    on: oneOf(/** @type {const} */ (['command', 'command', 'reply'])),
+    on: oneOf(['command', 'command', 'reply'] as const),
     nth: oneOf([0, 1, 1, 2]),
     reach: oneOf(REACHES),
     ms: Math.round(oneOf(oneOf(limits)) * oneOf([1.1, 1.5, 3]) ** (2 * random() - 0.75)),
@@ -109,8 +103,9 @@ export function usualPlanOf(seed, topology) {
     at: Math.floor(random() * ms),
     aims: Array.from({ length: oneOf([1, 2, 3]) }, (_, index) => aim(index)),
   }));
-  /** @type {Plan['operations']} */
-  const added = isRedlock ? ['listen', 'fixed list'] : ['listen', 'fixed list', 'downgrade', 'join'];
+  const added: Plan['operations'] = isRedlock
+    ? ['listen', 'fixed list']
+    : ['listen', 'fixed list', 'downgrade', 'join'];
   // Random faults and delays would often spoil the aim.
   const isQuiet = random() < 0.7;
   return {
@@ -124,24 +119,16 @@ export function usualPlanOf(seed, topology) {
   };
 }
 
-/**
- * A slow recovery shows only if faults are rare and long, and if work and leases outlast it.
- *
- * @param {Plan} plan
- * @param {() => number} random
- * @param {<T>(values: readonly T[]) => T} oneOf
- * @returns {Plan}
- */
-function batchPlanOf(plan, random, oneOf) {
+/** A slow recovery shows only if faults are rare and long, and if work and leases outlast it. */
+function batchPlanOf(plan: Plan, random: () => number, oneOf: <T>(values: readonly T[]) => T): Plan {
   const [count, everyMs] = [25, 12_000];
   const isRedlock = plan.topology === 'redlock';
   const volleys = Array.from({ length: count }, (_, index) => {
-    const [script, on] = [oneOf(['acquire', 'renew', 'release']), oneOf(/** @type {const} */ (['command', 'reply']))];
+    const [script, on] = [oneOf(['acquire', 'renew', 'release']), oneOf(['command', 'reply'] as const)];
     const reach = isRedlock ? oneOf([...REACHES, 0.2, 0.2]) : 1;
-    /** @type {Aim} */
-    const aim = { kind: oneOf(LONG_KINDS), script, on, nth: 1, reach, ms: Math.round(everyMs * random()) };
-    /** The callers give up, and the fault hits what follows. @type {Aim[]} */
-    const afterAbort = [
+    const aim: Aim = { kind: oneOf(LONG_KINDS), script, on, nth: 1, reach, ms: Math.round(everyMs * random()) };
+    /** The callers give up, and the fault hits what follows. */
+    const afterAbort: Aim[] = [
       { ...aim, kind: 'abort', ms: 0 },
       { ...aim, script: '', on: 'command' },
     ];

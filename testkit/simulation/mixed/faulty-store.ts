@@ -1,21 +1,25 @@
+import type { LockStore } from 'nestjs-redis-lock/store';
 import { EVENT } from '../events.ts';
+import type { MixedWorld } from './mixed-world.ts';
 
-/**
- * @typedef {import('nestjs-redis-lock/store').LockStore} LockStore
- * @typedef {LockStore & { lastAcquire?: ReturnType<LockStore['acquire']>, releaseEndedAt?: number, instance?: string }} FaultyStore
- */
+export type FaultyStore = LockStore & {
+  lastAcquire?: ReturnType<LockStore['acquire']>;
+  releaseEndedAt?: number;
+  instance?: string;
+};
 
 const DELAYS_MS = [5, 50, 300, 700];
 
 /**
  * Drops or delays individual commands, replies and grants. Unlike on the network, they can overtake each other.
  *
- * @param {import('./mixed-world.ts').MixedWorld} world
- * @param {string} name of the node
- * @param {LockStore & Required<Pick<LockStore, 'holders' | 'reduce' | 'answers'>>} inner
- * @returns {FaultyStore}
+ * @param name of the node
  */
-export function faultyStore(world, name, inner) {
+export function faultyStore(
+  world: MixedWorld,
+  name: string,
+  inner: LockStore & Required<Pick<LockStore, 'holders' | 'reduce' | 'answers'>>,
+): FaultyStore {
   const {
     random,
     scheduler,
@@ -26,8 +30,7 @@ export function faultyStore(world, name, inner) {
     world.rules.hindered(name, ms);
     return world.sleep(ms);
   };
-  /** @param {string} what */
-  const drawFault = (what) => {
+  const drawFault = (what: string) => {
     if (world.isOver || random() >= world.mixed.storeFaults) return undefined;
     const fault = random() < 0.5 ? 'lost' : 'late';
     world.note(EVENT.fault, () => `FAULT: a ${what} is ${fault}`);
@@ -35,8 +38,7 @@ export function faultyStore(world, name, inner) {
     world.rules.hindered(name, what === 'grant' && fault === 'lost' ? port.GRANT_CONFIRM_MS : 0);
     return fault;
   };
-  /** @template Reply @param {string} key @param {() => Promise<Reply>} run */
-  const send = async (key, run) => {
+  const send = async <Reply>(key: string, run: () => Promise<Reply>) => {
     const before = drawFault('command');
     if (before === 'lost') throw new LockUnavailableError(key, 'the command was lost');
     if (before === 'late') await delay();
@@ -48,10 +50,9 @@ export function faultyStore(world, name, inner) {
     return reply;
   };
   const { answers } = inner;
-  /** The public types leave this out. @type {typeof answers.keep | undefined} */
-  const finish = Reflect.get(answers, 'finish')?.bind(answers);
-  /** @type {FaultyStore} */
-  const store = {
+  /** The public types leave this out. */
+  const finish: typeof answers.keep | undefined = Reflect.get(answers, 'finish')?.bind(answers);
+  const store: FaultyStore = {
     acquire(command) {
       const deadline = scheduler.now + command.withinMs;
       store.lastAcquire = send(command.key, async () => {
@@ -73,7 +74,7 @@ export function faultyStore(world, name, inner) {
     answers: {
       read: (key) => send(key, () => answers.read(key)),
       keep: (command) => send(command.key, () => answers.keep(command)),
-      ...(finish && { finish: /** @type {typeof finish} */ ((command) => send(command.key, () => finish(command))) }),
+      ...(finish && { finish: ((command) => send(command.key, () => finish(command))) as typeof finish }),
     },
     holders: (key) => inner.holders(key),
     inspect: (key) => inner.inspect(key),

@@ -1,18 +1,16 @@
-import { Caller } from '../callers.ts';
+import type { LockHandle, LockOptions } from 'nestjs-redis-lock';
+import { Caller, type Share } from '../callers.ts';
 import { ALONE, describe, handleLeasedAt, isStillOurs, Violation } from '../ledger.ts';
 import { PERMITS, READERS } from '../operations.ts';
-import { LONG_WAIT_MS } from './waiting-rules.ts';
+import { LONG_WAIT_MS, type Call } from './waiting-rules.ts';
 import { EVENT } from '../events.ts';
+import type { MixedWorld } from './mixed-world.ts';
 
-/**
- * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
- * @typedef {import('./waiting-rules.ts').Call} Call
- *
- * @typedef {object} MixedRequest
- * @property {string} key
- * @property {import('../callers.ts').Share} share
- * @property {import('nestjs-redis-lock').LockOptions & Call['options']} options
- */
+interface MixedRequest {
+  key: string;
+  share: Share;
+  options: LockOptions & Call['options'];
+}
 
 /** What idempotent work throws, so that no result is stored. */
 const FAILURE = new Error('The work has failed');
@@ -20,18 +18,17 @@ const FAILURE = new Error('The work has failed');
 /** A caller that picks every option at random, and extends, downgrades and re-enters its locks. */
 export class MixedCaller extends Caller {
   get #world() {
-    return /** @type {import('./mixed-world.ts').MixedWorld} */ (this.world);
+    return this.world as MixedWorld;
   }
 
-  /** Makes identical calls in bursts, to cause local hand-overs. @override */
-  async act() {
+  /** Makes identical calls in bursts, to cause local hand-overs. */
+  override async act() {
     const request = this.#draw(this.any(this.#world.mixed.keys));
     await Promise.all(Array.from({ length: this.any([1, 1, 2, 4]) }, () => this.#call(request)));
     await this.world.sleep(this.any([1, 3, 10, 30, 80]));
   }
 
-  /** @param {string} key @returns {MixedRequest} */
-  #draw(key) {
+  #draw(key: string): MixedRequest {
     const { plan, mixed } = this.#world;
     const options = {
       ttl: this.any(plan.ttls),
@@ -50,16 +47,15 @@ export class MixedCaller extends Caller {
     return { key, share: { permits: mode === 'write' ? READERS : 1, limit: READERS }, options: { ...options, mode } };
   }
 
-  /** @param {MixedRequest} request @param {LockHandle[]} around the locks that the call runs in, innermost first */
-  async #call(request, around = []) {
+  /** @param around the locks that the call runs in, innermost first */
+  async #call(request: MixedRequest, around: LockHandle[] = []) {
     const [outer] = around;
     const world = this.#world;
     const { rules, scheduler } = world;
     const number = ++rules.calls;
     const name = `${this.name}, call ${number}`;
     const isIdempotent = Boolean(world.mixed.idempotent) && !outer && request.share === ALONE && this.random() < 0.4;
-    /** @type {Call} */
-    const call = {
+    const call: Call = {
       ...request,
       // A call that finds a result under its lock would start a cooldown that the rules can't see.
       ...(isIdempotent && { options: { ...request.options, minHold: 0 } }),
@@ -87,8 +83,7 @@ export class MixedCaller extends Caller {
     rules.ended(call);
   }
 
-  /** @param {Call} call */
-  async #acquire(call) {
+  async #acquire(call: Call) {
     const { rules, scheduler } = this.#world;
     const { key, options, outer } = call;
     const controller = new AbortController();
@@ -121,16 +116,11 @@ export class MixedCaller extends Caller {
     return acquiring;
   }
 
-  /**
-   * Its work often fails, and its result expires soon, so that most calls on the key need the lock.
-   *
-   * @param {Call} call
-   * @param {import('nestjs-redis-lock').LockOptions} options
-   */
-  async #runIdempotent(call, options) {
+  /** Its work often fails, and its result expires soon, so that most calls on the key need the lock. */
+  async #runIdempotent(call: Call, options: LockOptions) {
     const world = this.#world;
     const { ledger, rules, library } = world;
-    const work = async (/** @type {LockHandle} */ lock) => {
+    const work = async (lock: LockHandle) => {
       rules.stoppedWaiting(call);
       const section = this.#enter(call, lock);
       await world.sleep(this.any([1, 10, 40]));
@@ -148,8 +138,7 @@ export class MixedCaller extends Caller {
     return undefined;
   }
 
-  /** @param {Call} call @param {LockHandle} lock */
-  #enter(call, lock) {
+  #enter(call: Call, lock: LockHandle) {
     const world = this.#world;
     const { ledger, rules, machine } = world;
     const { key, share } = call;
@@ -176,8 +165,7 @@ export class MixedCaller extends Caller {
     return section;
   }
 
-  /** @param {Call} call @param {MixedRequest} request @param {LockHandle} lock */
-  async #work(call, request, lock) {
+  async #work(call: Call, request: MixedRequest, lock: LockHandle) {
     const world = this.#world;
     const { ledger, rules } = world;
     const { key } = request;
@@ -202,8 +190,7 @@ export class MixedCaller extends Caller {
     await nested;
   }
 
-  /** @param {Call} call @param {MixedRequest} request @param {LockHandle} lock */
-  async #release({ name, outer }, { key, share, options }, lock) {
+  async #release({ name, outer }: Call, { key, share, options }: MixedRequest, lock: LockHandle) {
     const world = this.#world;
     const { ledger, rules, scheduler } = world;
     const [token, startedAt] = [lock.fencingToken, scheduler.now];
@@ -222,17 +209,13 @@ export class MixedCaller extends Caller {
   /**
    * Lets a change to a held lock fail for a cause.
    *
-   * @param {Call} call
-   * @param {LockHandle} lock
-   * @param {Promise<unknown>} change
-   * @param {boolean} mayBeRefused a downgrade is for a reader, and while another call has the write lock too
+   * @param mayBeRefused a downgrade is for a reader, and while another call has the write lock too
    */
-  async #tolerate({ name, node }, lock, change, mayBeRefused = false) {
+  async #tolerate({ name, node }: Call, lock: LockHandle, change: Promise<unknown>, mayBeRefused = false) {
     const { library, rules, scheduler } = this.#world;
     const since = scheduler.now;
     await change.catch((error) => {
-      /** @type {Record<string, boolean>} */
-      const expected = {
+      const expected: Record<string, boolean> = {
         LOCK_LOST: lock.lost !== undefined,
         // A client that closes doesn't wait for the reply to a change of a lock that it has given up.
         LOCK_UNAVAILABLE: rules.isHindered(node, since) || lock.lost?.reason === 'shutdown',

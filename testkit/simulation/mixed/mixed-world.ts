@@ -1,14 +1,10 @@
 import { clientOf, grantedOn, holdersOn, waitersOn } from '../key-state.ts';
 import { Violation } from '../ledger.ts';
-import { World } from '../world/world.ts';
-import { faultyStore } from './faulty-store.ts';
+import { World, type Node } from '../world/world.ts';
+import { faultyStore, type FaultyStore } from './faulty-store.ts';
 import { MixedCaller } from './mixed-caller.ts';
+import type { MixedPlan } from './plan.ts';
 import { COMMAND_TIMEOUT_MS, WaitingRules } from './waiting-rules.ts';
-
-/**
- * @typedef {import('../world/world.ts').Node} Node
- * @typedef {import('./faulty-store.ts').FaultyStore} FaultyStore
- */
 
 const CHECK_EVERY_MS = 50;
 
@@ -18,22 +14,20 @@ const GRANT_KEY_MS = 8_000;
 /** A world whose callers combine options at random, on one Redis or in memory. */
 export class MixedWorld extends World {
   rules = new WaitingRules(this);
-  /** When a store last answered a command for each key. @type {Map<string, number>} */
-  lastCommandAt = new Map();
-  /** The stores, keyed by node name. @type {Map<string, FaultyStore>} */
-  #stores = new Map();
-  /** @type {Set<string>} */
-  #tokens = new Set();
+  /** When a store last answered a command for each key. */
+  lastCommandAt = new Map<string, number>();
+  mixed;
+  /** The stores, keyed by node name. */
+  #stores = new Map<string, FaultyStore>();
+  #tokens = new Set<string>();
 
-  /** @param {ConstructorParameters<typeof World>} args */
-  constructor(...args) {
+  constructor(...args: ConstructorParameters<typeof World>) {
     super(...args);
-    this.mixed = /** @type {import('./plan.ts').MixedPlan} */ (this.plan.mixed);
+    this.mixed = this.plan.mixed as MixedPlan;
     this.on(this.environment, () => void this.#watch());
   }
 
-  /** @override @param {string} name */
-  connect(name) {
+  override connect(name: string) {
     const { library } = this;
     const logger = { warn: () => undefined };
     const [connection] = this.connections();
@@ -49,15 +43,13 @@ export class MixedWorld extends World {
     });
   }
 
-  /** @override @param {Node} node */
-  begin(node) {
+  override begin(node: Node) {
     for (let number = 1; number <= this.plan.callers; number++) {
       void new MixedCaller(this, node, `${node.name}, caller ${number}`).live();
     }
   }
 
-  /** @override @param {Node} node */
-  async closeNode(node) {
+  override async closeNode(node: Node) {
     this.rules.closedAt.set(node, this.scheduler.now);
     await super.closeNode(node);
     for (const [lock, owner] of this.rules.held) {
@@ -66,18 +58,12 @@ export class MixedWorld extends World {
     await this.storeOf(node).close();
   }
 
-  /** @param {Node} node */
-  storeOf({ name }) {
-    return /** @type {FaultyStore} */ (this.#stores.get(name));
+  storeOf({ name }: Node) {
+    return this.#stores.get(name) as FaultyStore;
   }
 
-  /**
-   * Checks that no token is used twice for a key, even by holders that share the key.
-   *
-   * @param {string} key
-   * @param {number} token
-   */
-  checkUnique(key, token) {
+  /** Checks that no token is used twice for a key, even by holders that share the key. */
+  checkUnique(key: string, token: number) {
     const what = `token ${token} of "${key}"`;
     if (this.#tokens.has(what)) this.violated(new Violation('order', `${what} is used twice`));
     this.#tokens.add(what);
@@ -85,10 +71,8 @@ export class MixedWorld extends World {
 
   /**
    * Until when the Redis keys of a free lock, or its queue in memory, may remain, if all of its waiters' clients have closed during a fault.
-   *
-   * @returns {[key: string, until: number][]}
    */
-  abandonedKeys() {
+  abandonedKeys(): [key: string, until: number][] {
     const [server] = this.servers;
     server?.tick(this.scheduler.now);
     const closed = this.rules.closedInFault.map(([node]) => this.storeOf(node).instance);
@@ -101,9 +85,8 @@ export class MixedWorld extends World {
     });
   }
 
-  /** @param {string} key @returns {string[]} */
-  #waitersInMemory(key) {
-    const { queues, shares } = /** @type {any} */ (this.store);
+  #waitersInMemory(key: string): string[] {
+    const { queues, shares } = this.store as any;
     return [...queues.waitersOf(key), ...shares.queues.waitersOf(key)].map(({ member }) => member);
   }
 

@@ -1,34 +1,27 @@
 import { randomOf } from '../../campaign/plan.ts';
-import { planOf } from '../plan.ts';
+import { planOf, type Fault, type Plan, type Topology } from '../plan.ts';
 
-/**
- * @typedef {object} MixedPlan
- * @property {string[]} keys `pool` is a semaphore, `doc` a read/write lock, and any other a plain lock
- * @property {boolean} expiries whether callers use `minHold` and `renew: false`, which let locks expire without
- *   notifying waiters
- * @property {number} storeFaults the fraction of commands, replies and grants that are dropped or delayed
- * @property {boolean} [idempotent] whether some calls on plain locks are idempotent
- */
+export interface MixedPlan {
+  /** `pool` is a semaphore, `doc` a read/write lock, and any other a plain lock. */
+  keys: string[];
+  /** Whether callers use `minHold` and `renew: false`, which let locks expire without notifying waiters. */
+  expiries: boolean;
+  /** The fraction of commands, replies and grants that are dropped or delayed. */
+  storeFaults: number;
+  /** Whether some calls on plain locks are idempotent. */
+  idempotent?: boolean;
+}
 
-/**
- * Faults that never make a waiter lose its queue position or its grant.
- *
- * @type {import('../plan.ts').Fault['kind'][]}
- */
-export const HARMLESS = ['replace', 'server forgets scripts'];
+/** Faults that never make a waiter lose its queue position or its grant. */
+export const HARMLESS: Fault['kind'][] = ['replace', 'server forgets scripts'];
 
 /**
  * Builds a plan in which callers combine options at random. Clocks are exact and no process pauses, so that the order
  * and duration of every wait can be checked.
- *
- * @param {number} seed
- * @param {import('../plan.ts').Topology} [topology]
- * @returns {import('../plan.ts').Plan}
  */
-export function mixedPlanOf(seed, topology = seed % 2 === 0 ? 'single' : 'memory') {
+export function mixedPlanOf(seed: number, topology: Topology = seed % 2 === 0 ? 'single' : 'memory'): Plan {
   const random = randomOf(seed ^ 0x313d);
-  /** @template T @param {readonly T[]} values */
-  const oneOf = (values) => /** @type {T} */ (values[Math.floor(random() * values.length)]);
+  const oneOf = <T>(values: readonly T[]) => values[Math.floor(random() * values.length)] as T;
   const severity = oneOf(['none', 'tampering', 'failures']);
   const kinds = HARMLESS.filter((kind) => topology === 'single' || kind === 'replace');
   if (severity !== 'none') kinds.push('lock is deleted', 'lock expires', 'queue is deleted');

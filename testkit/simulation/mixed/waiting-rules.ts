@@ -1,32 +1,50 @@
+import type { LockHandle } from 'nestjs-redis-lock';
+import type { Share } from '../callers.ts';
 import { describe, isStillOurs, Violation } from '../ledger.ts';
 import { tamperedKey } from '../tampering.ts';
+import type { Node } from '../world/world.ts';
+import type { MixedWorld } from './mixed-world.ts';
 import { HARMLESS } from './plan.ts';
 
-/**
- * @typedef {object} Call a call to acquire a lock; times are in ms of true time
- * @property {string} name
- * @property {import('../world/world.ts').Node} node
- * @property {string} key
- * @property {{ wait: number, fair: boolean, minHold: number, maxWaiters?: number }} options
- * @property {import('nestjs-redis-lock').LockHandle} [outer] the lock that a nested call runs in
- * @property {import('nestjs-redis-lock').LockHandle[]} around that lock, and those that it's nested in
- * @property {import('../callers.ts').Share} share
- * @property {number} peers the most calls of its node that have waited for its key at once, besides itself
- * @property {boolean} [hasRival] whether another call has wanted or held its key meanwhile
- * @property {number} number the call's sequence number
- * @property {number} calledAt
- * @property {number} [queuedAfter] how many calls had been made when the store confirmed that this one was queued
- * @property {boolean} isIdempotent
- * @property {boolean} [isInLine] whether it took its place among its node's callers of a plain lock when it was made.
- *   A nested call doesn't, nor does an idempotent call that first reads its result
- * @property {number} [waitsAfter] when it began to count for `maxWaiters`. An idempotent call may only be fetching
- *   its result, until the store says that the key is held
- * @property {number} [waitedUntil]
- * @property {Call[]} ahead the calls of its node that counted for `maxWaiters` when it was made
- * @property {import('nestjs-redis-lock').LockHandle} [lock]
- * @property {number} [abortedAt]
- * @property {{ name: string, token: number }[]} passedBy later calls that got the lock first
- */
+/** A call to acquire a lock; times are in ms of true time. */
+export interface Call {
+  name: string;
+  node: Node;
+  key: string;
+  options: { wait: number; fair: boolean; minHold: number; maxWaiters?: number };
+  /** The lock that a nested call runs in. */
+  outer?: LockHandle;
+  /** That lock, and those that it's nested in. */
+  around: LockHandle[];
+  share: Share;
+  /** The most calls of its node that have waited for its key at once, besides itself. */
+  peers: number;
+  /** Whether another call has wanted or held its key meanwhile. */
+  hasRival?: boolean;
+  /** The call's sequence number. */
+  number: number;
+  calledAt: number;
+  /** How many calls had been made when the store confirmed that this one was queued. */
+  queuedAfter?: number;
+  isIdempotent: boolean;
+  /**
+   * Whether it took its place among its node's callers of a plain lock when it was made. A nested call doesn't, nor
+   * does an idempotent call that first reads its result.
+   */
+  isInLine?: boolean;
+  /**
+   * When it began to count for `maxWaiters`. An idempotent call may only be fetching its result, until the store says
+   * that the key is held.
+   */
+  waitsAfter?: number;
+  waitedUntil?: number;
+  /** The calls of its node that counted for `maxWaiters` when it was made. */
+  ahead: Call[];
+  lock?: LockHandle;
+  abortedAt?: number;
+  /** Later calls that got the lock first. */
+  passedBy: { name: string; token: number }[];
+}
 
 export const COMMAND_TIMEOUT_MS = 500;
 
@@ -44,26 +62,25 @@ const AFTERMATH_MS = 150;
 
 /** Checks the order in which callers acquire, why they are rejected, and how long they wait. */
 export class WaitingRules {
-  /** @type {Set<Call>} */
-  waiting = new Set();
+  waiting = new Set<Call>();
   calls = 0;
-  /** The locks that callers haven't released yet. @type {Map<import('nestjs-redis-lock').LockHandle, Call['node']>} */
-  held = new Map();
+  /** The locks that callers haven't released yet. */
+  held = new Map<LockHandle, Call['node']>();
   /** Whether a lease or a cooldown ran out, which waiters only learn by polling. */
   hasExpiries = false;
-  /** When each closed node began to shut down. @type {Map<Call['node'], number>} */
-  closedAt = new Map();
-  /** When each key last had a holder, or no waiter. @type {Map<string, number>} */
-  #progressAt = new Map();
-  /** The calls that wait or hold. @type {Set<Call>} */
-  #open = new Set();
-  /** When the ended calls for each key are out of the way, unless there was a fault. @type {Map<string, number>} */
-  #freeAt = new Map();
-  /** When the latest fault of each node's store ends, by the node's name. @type {Map<string, number>} */
-  #hinderedUntil = new Map();
+  /** When each closed node began to shut down. */
+  closedAt = new Map<Call['node'], number>();
+  world: MixedWorld;
+  /** When each key last had a holder, or no waiter. */
+  #progressAt = new Map<string, number>();
+  /** The calls that wait or hold. */
+  #open = new Set<Call>();
+  /** When the ended calls for each key are out of the way, unless there was a fault. */
+  #freeAt = new Map<string, number>();
+  /** When the latest fault of each node's store ends, by the node's name. */
+  #hinderedUntil = new Map<string, number>();
 
-  /** @param {import('./mixed-world.ts').MixedWorld} world */
-  constructor(world) {
+  constructor(world: MixedWorld) {
     this.world = world;
   }
 
@@ -80,8 +97,7 @@ export class WaitingRules {
     return [...this.closedAt].filter(([node, at]) => this.isHindered(node, at));
   }
 
-  /** @param {Call} call */
-  called(call) {
+  called(call: Call) {
     const rivals = [...this.#open].filter(({ key }) => key === call.key);
     call.hasRival = rivals.length > 0 || call.calledAt < (this.#freeAt.get(call.key) ?? 0);
     for (const rival of rivals) rival.hasRival = true;
@@ -92,42 +108,35 @@ export class WaitingRules {
     this.waiting.add(call);
   }
 
-  /** @param {Call} call */
-  stoppedWaiting(call) {
+  stoppedWaiting(call: Call) {
     if (this.waiting.delete(call)) call.waitedUntil = this.world.scheduler.now;
   }
 
-  /** @param {Call} call */
-  ended(call) {
+  ended(call: Call) {
     this.#open.delete(call);
     const freeAt = this.world.scheduler.now + call.options.minHold + TIMERS_MS;
     this.#freeAt.set(call.key, Math.max(this.#freeAt.get(call.key) ?? 0, freeAt));
   }
 
-  /** Called when a node's store drops or delays something. @param {string} name @param {number} ms */
-  hindered(name, ms) {
+  /** Called when a node's store drops or delays something. */
+  hindered(name: string, ms: number) {
     this.#hinderedUntil.set(name, Math.max(this.#hinderedUntil.get(name) ?? 0, this.world.scheduler.now + ms));
   }
 
-  /** Whether a node's store has had a fault since a time. @param {Call['node']} node @param {number} since */
-  isHindered({ name }, since) {
+  /** Whether a node's store has had a fault since a time. */
+  isHindered({ name }: Call['node'], since: number) {
     return Math.max(this.#hinderedUntil.get(name) ?? -Infinity, this.#cutUntil) + AFTERMATH_MS >= since;
   }
 
-  /** When a release must have ended. @param {Call['node']} node @param {number} startedAt */
-  releaseDeadline(node, startedAt) {
+  /** When a release must have ended. */
+  releaseDeadline(node: Call['node'], startedAt: number) {
     // A client that closes drops its timeouts, so a release that is under way waits for the store's reply.
     const replyAt = this.closedAt.has(node) ? (this.world.storeOf(node).releaseEndedAt ?? 0) : 0;
     return Math.max(startedAt + COMMAND_TIMEOUT_MS, replyAt) + TIMERS_MS;
   }
 
-  /**
-   * Checks fairness by token, because callers that are admitted together may be notified in any order.
-   *
-   * @param {Call} call
-   * @param {import('nestjs-redis-lock').LockHandle} lock
-   */
-  acquired(call, lock) {
+  /** Checks fairness by token, because callers that are admitted together may be notified in any order. */
+  acquired(call: Call, lock: LockHandle) {
     const token = lock.fencingToken;
     call.lock = lock;
     const { name, key, options, outer } = call;
@@ -143,8 +152,7 @@ export class WaitingRules {
     }
   }
 
-  /** @param {Call} call */
-  #checkMaxWaiters({ name, node, calledAt, isInLine, ahead, options: { maxWaiters = Infinity } }) {
+  #checkMaxWaiters({ name, node, calledAt, isInLine, ahead, options: { maxWaiters = Infinity } }: Call) {
     // One that was about to settle may already have left the queue.
     const waiters = ahead.filter(({ waitedUntil = Infinity }) => waitedUntil > calledAt + TIMERS_MS);
     if (!isInLine || waiters.length < Math.max(1, maxWaiters)) return;
@@ -156,11 +164,8 @@ export class WaitingRules {
   /**
    * A node's callers of a plain lock share one place in the store, unless they're fair. So they enter in order, and one
    * at a time even if the store has lost their lock.
-   *
-   * @param {Call} call
-   * @param {number} token
    */
-  #checkLocalQueue(call, token) {
+  #checkLocalQueue(call: Call, token: number) {
     const { name, node, key } = call;
     for (const other of this.#open) {
       if (other === call || other.node !== node || other.key !== key || other.options.fair || other.outer) continue;
@@ -175,8 +180,7 @@ export class WaitingRules {
     }
   }
 
-  /** @param {Call} call @param {unknown} error */
-  rejected(call, error) {
+  rejected(call: Call, error: unknown) {
     if (!this.#isExpected(call, error)) this.#broken('error', `${call.name} gets ${describe(error)}`);
   }
 
@@ -195,8 +199,7 @@ export class WaitingRules {
     }
   }
 
-  /** @param {Call} call */
-  #deadlineOf({ node, options: { wait }, outer, calledAt, isIdempotent, abortedAt = Infinity }) {
+  #deadlineOf({ node, options: { wait }, outer, calledAt, isIdempotent, abortedAt = Infinity }: Call) {
     const isHindered = this.isHindered(node, calledAt);
     // A single attempt is retried after a fault.
     const waitMs = wait > 0 ? wait + GRACE_MS : isHindered ? 4 * COMMAND_TIMEOUT_MS : AFTERMATH_MS;
@@ -207,15 +210,13 @@ export class WaitingRules {
     return Math.min(calledAt + waitMs, abortedAt, this.closedAt.get(node) ?? Infinity) + releaseMs + readMs;
   }
 
-  /** @param {Call} one @param {Call} other */
-  #isAhead(one, other) {
+  #isAhead(one: Call, other: Call) {
     if (one.queuedAfter === undefined) return false;
     const isInOrder = one.node === other.node && !this.#hasLostScripts;
     return (isInOrder ? one.number : one.queuedAfter) < other.number;
   }
 
-  /** @param {Call} call @param {unknown} error */
-  #isExpected(call, error) {
+  #isExpected(call: Call, error: unknown) {
     const { node, share, outer, calledAt, abortedAt } = call;
     const { wait, minHold, maxWaiters = Infinity } = call.options;
     const isCrowded = call.peers >= maxWaiters;
@@ -224,8 +225,7 @@ export class WaitingRules {
     // Re-entry sends a command only to restart a fixed lease, or for `minHold`.
     const extendsLease = call.around.some((lock) => minHold > 0 || !Reflect.get(lock, 'hold').settings.renew);
     const { library, scheduler } = this.world;
-    /** @type {Record<string, boolean>} */
-    const expected = {
+    const expected: Record<string, boolean> = {
       LOCK_BUSY: mayBeHeld && (wait === 0 || isCrowded),
       LOCK_TIMEOUT: mayBeHeld && wait < LONG_WAIT_MS && scheduler.now - calledAt >= wait - 2,
       LOCK_ABORTED: abortedAt !== undefined,
@@ -240,8 +240,8 @@ export class WaitingRules {
     return library.isLockError(error) && expected[error.code];
   }
 
-  /** Whether a fault of its own node or key may have cost a call its place or its grant. @param {Call} call */
-  #mayLosePlace({ node, key, calledAt }) {
+  /** Whether a fault of its own node or key may have cost a call its place or its grant. */
+  #mayLosePlace({ node, key, calledAt }: Call) {
     const { plan } = this.world;
     return (
       this.isHindered(node, calledAt) ||
@@ -277,18 +277,17 @@ export class WaitingRules {
     return this.world.plan.faults.filter(({ at }) => at <= this.world.scheduler.now);
   }
 
-  /** @param {string} kind @param {string} what */
-  #broken(kind, what) {
+  #broken(kind: string, what: string) {
     this.world.violated(new Violation(kind, what));
   }
 }
 
-/** Whether a call makes more than a single attempt. @param {Call} call */
-function mayQueue({ options: { wait, maxWaiters } }) {
+/** Whether a call makes more than a single attempt. */
+function mayQueue({ options: { wait, maxWaiters } }: Call) {
   return wait > 0 && maxWaiters !== 0;
 }
 
-/** The permits of a lock's hold, which a downgrade lowers. @param {import('nestjs-redis-lock').LockHandle} lock */
-function permitsOf(lock) {
+/** The permits of a lock's hold, which a downgrade lowers. */
+function permitsOf(lock: LockHandle) {
   return Number(Reflect.get(lock, 'hold').share?.permits ?? 1);
 }

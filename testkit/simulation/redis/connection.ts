@@ -1,14 +1,17 @@
 import { EventEmitter } from 'node:events';
-import { PHASE } from '../world/scheduler.ts';
+import type { Machine } from '../world/machine.ts';
+import type { Line, Network } from '../world/network.ts';
+import { PHASE, type ScheduledEvent } from '../world/scheduler.ts';
+import type { Arg, RedisServer } from './server.ts';
 
-/**
- * @typedef {import('./server.ts').RedisServer} RedisServer
- * @typedef {import('../world/machine.ts').Machine} Machine
- * @typedef {import('../world/network.ts').Network} Network
- * @typedef {import('../world/network.ts').Line} Line
- * @typedef {'wait' | 'connecting' | 'connect' | 'ready' | 'close' | 'reconnecting' | 'end'} Status
- * @typedef {{ name: string, args: readonly import('./server.ts').Arg[], resolve: (answer: unknown) => void, reject: (error: Error) => void }} Command
- */
+type Status = 'wait' | 'connecting' | 'connect' | 'ready' | 'close' | 'reconnecting' | 'end';
+
+interface Command {
+  name: string;
+  args: readonly Arg[];
+  resolve: (answer: unknown) => void;
+  reject: (error: Error) => void;
+}
 
 /** The ioredis error messages for a command that can't be sent, and for one in flight when the connection broke. */
 const NOT_WRITABLE = "Stream isn't writeable and enableOfflineQueue options is false";
@@ -22,9 +25,9 @@ class Stream {
   destroyed = false;
   /** Whether the client has stopped sending. Replies still arrive. */
   writableEnded = false;
+  close: (error?: Error) => void;
 
-  /** @param {(error?: Error) => void} close */
-  constructor(close) {
+  constructor(close: (error?: Error) => void) {
     this.close = close;
   }
 
@@ -36,8 +39,7 @@ class Stream {
 
   uncork() {}
 
-  /** @param {Error} [error] */
-  destroy(error) {
+  destroy(error?: Error) {
     if (this.destroyed) return;
     this.destroyed = true;
     this.close(error);
@@ -49,25 +51,24 @@ class Stream {
  * never queues or resends a command, and it reconnects forever.
  */
 export class SimulatedRedis extends EventEmitter {
-  /** @type {Status} */
-  status = 'wait';
+  status: Status = 'wait';
   stream = new Stream(() => undefined);
-  /** The commands that await a reply. @type {Set<Command>} */
-  #unanswered = new Set();
-  /** @type {Line | undefined} */
-  #line;
+  network: Network;
+  server: () => RedisServer;
+  options: Record<string, any>;
+  machine;
+  /** The commands that await a reply. */
+  #unanswered = new Set<Command>();
+  #line: Line | undefined;
   #attempts = 0;
   #isClosing = false;
-  /** @type {import('../world/scheduler.ts').ScheduledEvent | undefined} */
-  #retry;
+  #retry: ScheduledEvent | undefined;
 
   /**
-   * @param {Network} network
-   * @param {() => RedisServer} server returns the server that is currently at the address
-   * @param {Record<string, any>} options
-   * @param {Machine} [machine] omitted for a client that exists only to be duplicated
+   * @param server returns the server that is currently at the address
+   * @param machine omitted for a client that exists only to be duplicated
    */
-  constructor(network, server, options, machine) {
+  constructor(network: Network, server: () => RedisServer, options: Record<string, any>, machine?: Machine) {
     super();
     this.network = network;
     this.server = server;
@@ -79,8 +80,7 @@ export class SimulatedRedis extends EventEmitter {
   /** The library recognizes an ioredis client by this method. */
   defineCommand() {}
 
-  /** @param {object} override */
-  duplicate(override) {
+  duplicate(override: object) {
     return new SimulatedRedis(
       this.network,
       this.server,
@@ -94,23 +94,19 @@ export class SimulatedRedis extends EventEmitter {
     this.#connect();
   }
 
-  /** @param {string} name @param {import('./server.ts').Arg[]} args */
-  call(name, ...args) {
+  call(name: string, ...args: Arg[]) {
     return this.#send(name, args);
   }
 
-  /** @param {string[]} channels */
-  subscribe(...channels) {
+  subscribe(...channels: string[]) {
     return this.#send('subscribe', channels);
   }
 
-  /** @param {string} channel @param {string} message */
-  publish(channel, message) {
+  publish(channel: string, message: string) {
     return this.#send('publish', [channel, message]);
   }
 
-  /** @param {string} key @param {string} field */
-  hdel(key, field) {
+  hdel(key: string, field: string) {
     return this.#send('hdel', [key, field]);
   }
 
@@ -122,7 +118,6 @@ export class SimulatedRedis extends EventEmitter {
     return this.#send('time', []);
   }
 
-  /** @param {boolean} [reconnects] */
   disconnect(reconnects = false) {
     if (!reconnects) this.#isClosing = true;
     if (this.status === 'reconnecting') {
@@ -137,7 +132,7 @@ export class SimulatedRedis extends EventEmitter {
     const stream = new Stream((error) => this.#close(error));
     this.stream = stream;
     this.#unanswered = new Set();
-    const line = network.connect(/** @type {Machine} */ (this.machine), this.server());
+    const line = network.connect(this.machine as Machine, this.server());
     this.#line = line;
     line.whenBroken = () => stream.destroy(new Error('read ETIMEDOUT'));
     line.hear = (channel, message) => {
@@ -154,22 +149,19 @@ export class SimulatedRedis extends EventEmitter {
     });
   }
 
-  /** @param {Stream} stream */
-  #isReady(stream) {
+  #isReady(stream: Stream) {
     if (stream.destroyed) return;
     this.#attempts = 0;
     this.#is('ready');
   }
 
-  /** @param {string} name @param {readonly import('./server.ts').Arg[]} args */
-  #send(name, args) {
+  #send(name: string, args: readonly Arg[]) {
     const line = this.#line;
     if (this.status !== 'ready' || !line || !this.stream.writable) return Promise.reject(new Error(NOT_WRITABLE));
     return new Promise((resolve, reject) => this.#ask(line, { name, args, resolve, reject }));
   }
 
-  /** @param {Line} line @param {Command} command */
-  #ask(line, command) {
+  #ask(line: Line, command: Command) {
     const unanswered = this.#unanswered;
     const { stream } = this;
     unanswered.add(command);
@@ -184,16 +176,15 @@ export class SimulatedRedis extends EventEmitter {
     });
   }
 
-  /** Lets the commands in flight get their replies before the reconnect, as ioredis does. @param {Stream} stream */
-  #endStream(stream) {
+  /** Lets the commands in flight get their replies before the reconnect, as ioredis does. */
+  #endStream(stream: Stream) {
     stream.writableEnded = true;
     const { scheduler } = this.network;
-    const [machine, ms] = [/** @type {Machine} */ (this.machine), this.options['disconnectTimeout']];
+    const [machine, ms] = [this.machine as Machine, this.options['disconnectTimeout']];
     scheduler.schedule(machine, PHASE.timer, scheduler.dueIn(machine, ms), () => stream.destroy(), ms);
   }
 
-  /** @param {Error} [error] */
-  #close(error) {
+  #close(error?: Error) {
     this.#line?.close();
     this.#line = undefined;
     const unanswered = [...this.#unanswered];
@@ -209,7 +200,7 @@ export class SimulatedRedis extends EventEmitter {
       this.status = 'reconnecting';
       this.emit('reconnecting', ms);
       const { scheduler } = this.network;
-      const machine = /** @type {Machine} */ (this.machine);
+      const machine = this.machine as Machine;
       const retry = () => {
         // A suspension of the machine puts off the retry.
         if (error) this.network.trouble(this.server(), 0);
@@ -224,15 +215,14 @@ export class SimulatedRedis extends EventEmitter {
     this.emit('end');
   }
 
-  /** Sets the status, and emits it asynchronously, as ioredis does. @param {Status} status */
-  #is(status) {
+  /** Sets the status, and emits it asynchronously, as ioredis does. */
+  #is(status: Status) {
     this.status = status;
     this.#soon(() => this.emit(status));
   }
 
-  /** @param {() => void} callback */
-  #soon(callback) {
+  #soon(callback: () => void) {
     const { scheduler } = this.network;
-    scheduler.schedule(/** @type {Machine} */ (this.machine), PHASE.arrival, scheduler.now, callback);
+    scheduler.schedule(this.machine as Machine, PHASE.arrival, scheduler.now, callback);
   }
 }

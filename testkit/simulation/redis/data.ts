@@ -1,18 +1,20 @@
 import { isRefusal, optionsOf, refuse, refuseAny } from './refusals.ts';
 
-/**
- * @typedef {Map<string, string>} Hash
- * @typedef {{ member: string, score: number }[]} SortedSet by score, then by member
- * @typedef {{ value: string | Hash | SortedSet, expiresAt: number }} Entry
- */
+type Hash = Map<string, string>;
 
-/**
- * The server's pub/sub interface.
- *
- * @typedef {object} Messages
- * @property {(channel: string, message: string) => number} publish
- * @property {(channel: string) => number} listeners
- */
+/** By score, then by member. */
+type SortedSet = { member: string; score: number }[];
+
+interface Entry {
+  value: string | Hash | SortedSet;
+  expiresAt: number;
+}
+
+/** The server's pub/sub interface. */
+interface Messages {
+  publish: (channel: string, message: string) => number;
+  listeners: (channel: string) => number;
+}
 
 /**
  * The data of a Redis server, with the commands that the library's scripts use. The commands take and return Lua
@@ -23,16 +25,15 @@ export class RedisData {
   /** The server's clock in ms, which stands still while a script runs. */
   nowMs = 0;
   nowUs = 0;
-  /** @type {Map<string, Entry>} */
-  entries = new Map();
+  entries = new Map<string, Entry>();
+  messages: Messages;
 
-  /** @param {Messages} messages */
-  constructor(messages) {
+  constructor(messages: Messages) {
     this.messages = messages;
   }
 
-  /** Copies the data for a replica. @param {Messages} messages */
-  clone(messages) {
+  /** Copies the data for a replica. */
+  clone(messages: Messages) {
     const copy = new RedisData(messages);
     for (const [key, { value, expiresAt }] of this.entries) {
       const own =
@@ -47,8 +48,8 @@ export class RedisData {
     return [...this.entries.keys()].filter((key) => this.#find(key));
   }
 
-  /** Runs a command as `redis.pcall` does. @param {() => unknown} call */
-  pcall(call) {
+  /** Runs a command as `redis.pcall` does. */
+  pcall(call: () => unknown) {
     try {
       return call();
     } catch (error) {
@@ -57,54 +58,46 @@ export class RedisData {
     }
   }
 
-  /** @param {string} channel @param {string} message @param {unknown[]} rest */
-  PUBLISH(channel, message, ...rest) {
+  PUBLISH(channel: string, message: string, ...rest: unknown[]) {
     refuseAny('PUBLISH', rest);
     return this.messages.publish(channel, message);
   }
 
-  /** @param {string} subcommand @param {string[]} channels */
-  PUBSUB(subcommand, ...channels) {
+  PUBSUB(subcommand: string, ...channels: string[]) {
     if (subcommand.toUpperCase() !== 'NUMSUB') refuse('PUBSUB', subcommand);
     return [0, ...channels.flatMap((channel) => [channel, this.messages.listeners(channel)])];
   }
 
-  /** @param {unknown[]} rest */
-  TIME(...rest) {
+  TIME(...rest: unknown[]) {
     refuseAny('TIME', rest);
     return [0, String(Math.floor(this.nowUs / 1e6)), String(Math.floor(this.nowUs % 1e6))];
   }
 
-  /** @param {unknown[]} sections */
-  INFO(...sections) {
+  INFO(...sections: unknown[]) {
     optionsOf('INFO', sections, { SERVER: 0 });
     return 'run_id:simulated';
   }
 
-  /** @param {string[]} keys */
-  EXISTS(...keys) {
+  EXISTS(...keys: string[]) {
     let count = 0;
     for (const key of keys) if (this.#find(key)) count++;
     return count;
   }
 
-  /** @param {string[]} keys */
-  DEL(...keys) {
+  DEL(...keys: string[]) {
     let count = 0;
     for (const key of keys) if (this.#find(key) && this.entries.delete(key)) count++;
     return count;
   }
 
-  /** @param {string} key @param {unknown[]} rest */
-  PTTL(key, ...rest) {
+  PTTL(key: string, ...rest: unknown[]) {
     refuseAny('PTTL', rest);
     const entry = this.#find(key);
     if (!entry) return -2;
     return entry.expiresAt === Infinity ? -1 : entry.expiresAt - this.nowMs;
   }
 
-  /** @param {string} key @param {number | string} ms @param {unknown[]} rest */
-  PEXPIRE(key, ms, ...rest) {
+  PEXPIRE(key: string, ms: number | string, ...rest: unknown[]) {
     refuseAny('PEXPIRE', rest);
     const entry = this.#find(key);
     if (!entry) return 0;
@@ -114,16 +107,14 @@ export class RedisData {
     return 1;
   }
 
-  /** @param {string} key @param {unknown[]} rest */
-  GET(key, ...rest) {
+  GET(key: string, ...rest: unknown[]) {
     refuseAny('GET', rest);
     const value = this.#find(key)?.value;
     if (value === undefined) return false;
     return typeof value === 'string' ? value : wrongType();
   }
 
-  /** @param {string} key @param {unknown} value @param {unknown[]} words */
-  SET(key, value, ...words) {
+  SET(key: string, value: unknown, ...words: unknown[]) {
     const { PX, KEEPTTL, GET, XX } = optionsOf('SET', words, { PX: 1, KEEPTTL: 0, GET: 0, XX: 0 });
     if (PX && KEEPTTL) throw new Error('ERR syntax error');
     const before = this.#find(key);
@@ -134,34 +125,30 @@ export class RedisData {
     return previous ?? { ok: 'OK' };
   }
 
-  /** @param {string} key @param {unknown[]} fields each followed by its value */
-  HSET(key, ...fields) {
-    const hash = this.#hash(key) ?? this.#create(key, /** @type {Hash} */ (new Map()));
+  /** @param fields each followed by its value */
+  HSET(key: string, ...fields: unknown[]) {
+    const hash = this.#hash(key) ?? this.#create(key, new Map() as Hash);
     const { size } = hash;
     for (let index = 0; index < fields.length; index += 2) hash.set(textOf(fields[index]), textOf(fields[index + 1]));
     return hash.size - size;
   }
 
-  /** @param {string} key @param {string} field @param {unknown[]} rest */
-  HGET(key, field, ...rest) {
+  HGET(key: string, field: string, ...rest: unknown[]) {
     refuseAny('HGET', rest);
     return this.#hash(key)?.get(field) ?? false;
   }
 
-  /** @param {string} key @param {string[]} fields */
-  HMGET(key, ...fields) {
+  HMGET(key: string, ...fields: string[]) {
     const hash = this.#hash(key);
     return [0, ...fields.map((field) => hash?.get(field) ?? false)];
   }
 
-  /** @param {string} key @param {unknown[]} rest */
-  HKEYS(key, ...rest) {
+  HKEYS(key: string, ...rest: unknown[]) {
     refuseAny('HKEYS', rest);
     return [0, ...(this.#hash(key)?.keys() ?? [])];
   }
 
-  /** @param {string} key @param {string[]} fields */
-  HDEL(key, ...fields) {
+  HDEL(key: string, ...fields: string[]) {
     const hash = this.#hash(key);
     let count = 0;
     for (const field of fields) if (hash?.delete(field)) count++;
@@ -169,14 +156,13 @@ export class RedisData {
     return count;
   }
 
-  /** @param {string} key @param {unknown[]} args */
-  ZADD(key, ...args) {
+  ZADD(key: string, ...args: unknown[]) {
     const condition = /^[NX]X$/i.test(String(args[0])) ? String(args.shift()).toUpperCase() : undefined;
     if (args.length !== 2) refuse('ZADD', ...args);
     const [score, member] = [scoreOf('ZADD', args[0]), textOf(args[1])];
     const at = this.#sorted(key)?.findIndex((each) => each.member === member) ?? -1;
     if (condition === (at < 0 ? 'XX' : 'NX')) return 0;
-    const set = this.#sorted(key) ?? this.#create(key, /** @type {SortedSet} */ ([]));
+    const set = this.#sorted(key) ?? this.#create(key, [] as SortedSet);
     if (at >= 0) set.splice(at, 1);
     const own = { member, score };
     const after = set.findIndex(
@@ -186,21 +172,18 @@ export class RedisData {
     return at < 0 ? 1 : 0;
   }
 
-  /** @param {string} key @param {unknown[]} rest */
-  ZCARD(key, ...rest) {
+  ZCARD(key: string, ...rest: unknown[]) {
     refuseAny('ZCARD', rest);
     return this.#sorted(key)?.length ?? 0;
   }
 
-  /** @param {string} key @param {string} member @param {unknown[]} rest */
-  ZSCORE(key, member, ...rest) {
+  ZSCORE(key: string, member: string, ...rest: unknown[]) {
     refuseAny('ZSCORE', rest);
     const found = this.#sorted(key)?.find((each) => each.member === member);
     return found ? String(found.score) : false;
   }
 
-  /** @param {string} key @param {string[]} members */
-  ZREM(key, ...members) {
+  ZREM(key: string, ...members: string[]) {
     const set = this.#sorted(key);
     let count = 0;
     for (const member of members) {
@@ -213,8 +196,7 @@ export class RedisData {
     return count;
   }
 
-  /** @param {string} key @param {unknown[]} rest */
-  ZPOPMIN(key, ...rest) {
+  ZPOPMIN(key: string, ...rest: unknown[]) {
     refuseAny('ZPOPMIN', rest);
     const set = this.#sorted(key);
     const first = set?.shift();
@@ -222,13 +204,12 @@ export class RedisData {
     return first ? [0, first.member, String(first.score)] : [0];
   }
 
-  /** @param {string} key @param {unknown} from @param {unknown} to @param {unknown[]} words */
-  ZRANGE(key, from, to, ...words) {
+  ZRANGE(key: string, from: unknown, to: unknown, ...words: unknown[]) {
     const { BYSCORE, WITHSCORES, LIMIT } = optionsOf('ZRANGE', words, { BYSCORE: 0, WITHSCORES: 0, LIMIT: 2 });
     if (LIMIT && (!BYSCORE || LIMIT.some((each) => Number(each) < 0))) refuse('ZRANGE', ...words);
     const set = this.#sorted(key) ?? [];
     const [least, most] = [scoreOf('ZRANGE', from), scoreOf('ZRANGE', to)];
-    const place = (/** @type {number} */ index) => (index < 0 ? set.length + index : index);
+    const place = (index: number) => (index < 0 ? set.length + index : index);
     const [offset = 0, count = Infinity] = LIMIT?.map(Number) ?? [];
     const found = BYSCORE
       ? set.filter(({ score }) => score >= least && score <= most).slice(offset, offset + count)
@@ -236,50 +217,40 @@ export class RedisData {
     return [0, ...found.flatMap(({ member, score }) => (WITHSCORES ? [member, String(score)] : [member]))];
   }
 
-  /** @param {string} key */
-  #find(key) {
+  #find(key: string) {
     const entry = this.entries.get(key);
     if (entry && entry.expiresAt < this.nowMs) this.entries.delete(key);
     else return entry;
     return undefined;
   }
 
-  /** @template {string | Hash | SortedSet} Value @param {string} key @param {Value} value */
-  #create(key, value) {
+  #create<Value extends string | Hash | SortedSet>(key: string, value: Value) {
     this.entries.set(key, { value, expiresAt: Infinity });
     return value;
   }
 
-  /** @param {string} key @returns {Hash | undefined} */
-  #hash(key) {
+  #hash(key: string): Hash | undefined {
     const value = this.#find(key)?.value;
     return value === undefined || value instanceof Map ? value : wrongType();
   }
 
-  /** @param {string} key @returns {SortedSet | undefined} */
-  #sorted(key) {
+  #sorted(key: string): SortedSet | undefined {
     const value = this.#find(key)?.value;
     return value === undefined || Array.isArray(value) ? value : wrongType();
   }
 }
 
-/** @param {unknown} value a string, or a number that Lua passes to a command */
-function textOf(value) {
+/** @param value a string, or a number that Lua passes to a command */
+function textOf(value: unknown) {
   return typeof value === 'string' ? value : String(value);
 }
 
-/**
- * Parses a score. Throws on anything but a number, such as the exclusive bound `(1`.
- *
- * @param {string} command
- * @param {unknown} word
- */
-function scoreOf(command, word) {
+/** Parses a score. Throws on anything but a number, such as the exclusive bound `(1`. */
+function scoreOf(command: string, word: unknown) {
   const score = typeof word === 'number' ? word : Number(String(word).replace(/inf$/, 'Infinity'));
   return Number.isNaN(score) ? refuse(command, word) : score;
 }
 
-/** @returns {never} */
-function wrongType() {
+function wrongType(): never {
   throw new Error('WRONGTYPE Operation against a key holding the wrong kind of value');
 }

@@ -4,10 +4,9 @@ const CLASSES = { d: '0-9', D: '\\D', w: 'a-zA-Z0-9', s: '\\s' };
 /**
  * Converts a Lua pattern to a regular expression. Supports only the syntax that the scripts use.
  *
- * @param {string} pattern
  * @throws if the pattern uses anything else
  */
-export function regExpOf(pattern) {
+export function regExpOf(pattern: string) {
   let source = '';
   for (let rest = pattern; rest !== '';) {
     const frontier = /^%f\[%D\]/.exec(rest);
@@ -24,14 +23,14 @@ export function regExpOf(pattern) {
   return new RegExp(source, 's');
 }
 
-/** @param {string} item one character, class or set */
-function single(item) {
+/** @param item one character, class or set */
+function single(item: string) {
   if (item === '.') return '.';
   const [, not = '', inside = ''] = /^\[(\^?)(.*)\]$/s.exec(item) ?? [];
   const set = inside || item;
-  const members = set.replace(/%(.)|[\\\]^]/gs, (all, /** @type {string | undefined} */ letter) => {
+  const members = set.replace(/%(.)|[\\\]^]/gs, (all, letter: string | undefined) => {
     if (letter === undefined) return `\\${all}`;
-    if (letter in CLASSES) return CLASSES[/** @type {keyof typeof CLASSES} */ (letter)];
+    if (letter in CLASSES) return CLASSES[letter as keyof typeof CLASSES];
     if (/\w/.test(letter)) throw new TypeError(`No script has used %${letter} in a pattern so far.`);
     return `\\${letter}`;
   });

@@ -2,11 +2,9 @@ import { runInThisContext } from 'node:vm';
 import luaparse from 'luaparse';
 import * as library from './lua-library.ts';
 
-/**
- * @typedef {luaparse.Expression} Expression
- * @typedef {luaparse.Statement} Statement
- * @typedef {(redis: object, KEYS: readonly unknown[], ARGV: readonly unknown[]) => unknown} CompiledScript
- */
+type Expression = luaparse.Expression;
+type Statement = luaparse.Statement;
+export type CompiledScript = (redis: object, KEYS: readonly unknown[], ARGV: readonly unknown[]) => unknown;
 
 const ARITHMETIC = ['+', '-', '*', '/', '%'];
 const COMPARISONS = { '==': '===', '~=': '!==', '<': '<', '<=': '<=', '>': '>', '>=': '>=' };
@@ -17,11 +15,9 @@ const SINGLE = ['find', 'gsub', 'sub', 'format'];
  * Compiles one of the library's scripts to JavaScript, so that the simulation runs the same scripts as Redis, and runs
  * them fast. Supports only the subset of Lua that the scripts use. `redis.call('GET', key)` becomes `redis.GET(key)`.
  *
- * @param {string} source
- * @returns {CompiledScript}
  * @throws if the script uses Lua outside that subset
  */
-export function compileLua(source) {
+export function compileLua(source: string): CompiledScript {
   const { body } = luaparse.parse(source, { luaVersion: '5.1', comments: false, encodingMode: 'pseudo-latin1' });
   const text = new Compiler().chunk(body);
   return runInThisContext(`'use strict';\n(lib) => (redis, KEYS, ARGV) => {\n${text}\n};`)(library);
@@ -29,16 +25,14 @@ export function compileLua(source) {
 
 /** The names that are visible in a block. */
 class Scope {
-  /** @type {Map<string, { name: string, isMulti: boolean }>} */
-  names = new Map();
+  names = new Map<string, { name: string; isMulti: boolean }>();
+  outer;
 
-  /** @param {Scope} [outer] */
-  constructor(outer) {
+  constructor(outer?: Scope) {
     this.outer = outer;
   }
 
-  /** @param {string} name @returns {{ name: string, isMulti: boolean } | undefined} */
-  find(name) {
+  find(name: string): { name: string; isMulti: boolean } | undefined {
     return this.names.get(name) ?? this.outer?.find(name);
   }
 }
@@ -49,13 +43,11 @@ class Compiler {
   /** Whether the function that is being compiled returns an array of values. */
   isMulti = false;
 
-  /** @param {Statement[]} body */
-  chunk(body) {
+  chunk(body: Statement[]) {
     return `let _;\n${this.block(body)}`;
   }
 
-  /** @param {Statement[]} body @param {() => void} [declare] */
-  block(body, declare) {
+  block(body: Statement[], declare?: () => void) {
     this.scope = new Scope(this.scope);
     declare?.();
     const text = body.map((statement) => this.statement(statement)).join('\n');
@@ -63,15 +55,14 @@ class Compiler {
     return text;
   }
 
-  /** Gives each declaration a unique name, because Lua allows redeclaring a name. @param {string} name */
-  declare(name, isMulti = false) {
+  /** Gives each declaration a unique name, because Lua allows redeclaring a name. */
+  declare(name: string, isMulti = false) {
     const own = `${name}$${++this.declared}`;
     this.scope.names.set(name, { name: own, isMulti });
     return own;
   }
 
-  /** @param {Statement} node @returns {string} */
-  statement(node) {
+  statement(node: Statement): string {
     switch (node.type) {
       case 'LocalStatement': {
         // Scripts look up `unpack` where Lua 5.1 and 5.4 keep it. Here, lua-library.ts provides it.
@@ -119,27 +110,24 @@ class Compiler {
     }
   }
 
-  /** Supports only `ipairs`. @param {luaparse.ForGenericStatement} node */
-  forEach({ iterators: [iterator], variables, body }) {
+  /** Supports only `ipairs`. */
+  forEach({ iterators: [iterator], variables, body }: luaparse.ForGenericStatement) {
     if (iterator?.type !== 'CallExpression' || !isNamed(iterator.base, 'ipairs')) throw unknown(iterator);
-    const table = this.value(/** @type {Expression} */ (iterator.arguments[0]));
+    const table = this.value(iterator.arguments[0] as Expression);
     const list = `list$${++this.declared}`;
-    /** @type {string[]} */
-    let names = [];
+    let names: string[] = [];
     const text = this.block(body, () => (names = variables.map(({ name }) => this.declare(name))));
     const [index, value] = names;
     return `const ${list} = ${table};
 for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; ${index}++) {\n${text}\n}`;
   }
 
-  /** @param {luaparse.FunctionDeclaration} node */
-  function({ identifier, parameters, body }) {
+  function({ identifier, parameters, body }: luaparse.FunctionDeclaration) {
     if (identifier?.type !== 'Identifier') throw unknown(identifier);
     const outer = this.isMulti;
     this.isMulti = returnsOf(body).some(({ arguments: [first, second] }) => second || (first && this.givesMany(first)));
     const name = this.declare(identifier.name, this.isMulti);
-    /** @type {string[]} */
-    let names = [];
+    let names: string[] = [];
     const text = this.block(body, () => {
       names = parameters.map((each) => (each.type === 'Identifier' ? this.declare(each.name) : '...varargs'));
     });
@@ -148,8 +136,8 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
     return `const ${name} = (${names.join(', ')}) => {\nlet _;\n${text}${end}\n};`;
   }
 
-  /** @param {string[]} targets @param {string[] | string} values a string is code for an array of all values */
-  assign(targets, values, keyword = '') {
+  /** @param values a string is code for an array of all values */
+  assign(targets: string[], values: string[] | string, keyword = '') {
     if (typeof values === 'string') {
       const list = `list$${++this.declared}`;
       const each = targets.map((target, index) => `${keyword}${target} = ${list}[${index}];`);
@@ -161,27 +149,21 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
     return `[${targets.join(', ')}] = [${values.join(', ')}];`;
   }
 
-  /** @param {Expression[]} nodes @param {number} count */
-  values(nodes, count) {
+  values(nodes: Expression[], count: number) {
     const last = nodes.at(-1);
     if (last && nodes.length < count && this.givesMany(last)) return this.list(nodes);
     return nodes.map((node) => this.value(node));
   }
 
-  /** Compiles expressions to an array of all their values. @param {Expression[]} nodes */
-  list(nodes) {
+  /** Compiles expressions to an array of all their values. */
+  list(nodes: Expression[]) {
     const [only] = nodes;
     if (only && nodes.length === 1 && this.givesMany(only)) return this.many(only);
     return `[${this.spread(nodes)}]`;
   }
 
-  /**
-   * Like `list`, but without the brackets, for use inside an array or a call.
-   *
-   * @param {Expression[]} nodes
-   * @returns {string}
-   */
-  spread(nodes) {
+  /** Like `list`, but without the brackets, for use inside an array or a call. */
+  spread(nodes: Expression[]): string {
     return nodes
       .map((node, index) =>
         index === nodes.length - 1 && this.givesMany(node) ? `...${this.many(node)}` : this.value(node),
@@ -189,8 +171,8 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
       .join(', ');
   }
 
-  /** Whether an expression can yield multiple values. @param {Expression} node @returns {boolean} */
-  givesMany(node) {
+  /** Whether an expression can yield multiple values. */
+  givesMany(node: Expression): boolean {
     if (node.type === 'VarargLiteral') return true;
     if (node.type !== 'CallExpression') return false;
     const { base } = node;
@@ -200,18 +182,12 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
     return isMember(base, 'string', 'match');
   }
 
-  /** @param {Expression} node @returns {string} */
-  many(node) {
-    return node.type === 'VarargLiteral' ? 'varargs' : this.call(/** @type {luaparse.CallExpression} */ (node));
+  many(node: Expression): string {
+    return node.type === 'VarargLiteral' ? 'varargs' : this.call(node as luaparse.CallExpression);
   }
 
-  /**
-   * An expression as the condition of a branch: only nil and false are false.
-   *
-   * @param {Expression} node
-   * @returns {string}
-   */
-  condition(node) {
+  /** An expression as the condition of a branch: only nil and false are false. */
+  condition(node: Expression): string {
     if (node.type === 'UnaryExpression' && node.operator === 'not') return `!(${this.condition(node.argument)})`;
     if (node.type === 'LogicalExpression') {
       const operator = node.operator === 'and' ? '&&' : '||';
@@ -221,8 +197,8 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
     return `((_ = ${this.value(node)}) !== undefined && _ !== false)`;
   }
 
-  /** The first value of an expression. @param {Expression} node @returns {string} */
-  value(node) {
+  /** The first value of an expression. */
+  value(node: Expression): string {
     switch (node.type) {
       case 'StringLiteral':
       case 'NumericLiteral':
@@ -263,28 +239,24 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
     }
   }
 
-  /** @param {luaparse.BinaryExpression} node */
-  binary({ operator, left, right }) {
+  binary({ operator, left, right }: luaparse.BinaryExpression) {
     if (ARITHMETIC.includes(operator)) return `(${this.number(left)} ${operator} ${this.number(right)})`;
     if (operator === '..') return `(${this.text(left)} + ${this.text(right)})`;
-    const comparison = COMPARISONS[/** @type {keyof typeof COMPARISONS} */ (operator)];
+    const comparison = COMPARISONS[operator as keyof typeof COMPARISONS];
     if (!comparison) throw new TypeError(`No script has used ${operator} so far.`);
     return `(${this.value(left)} ${comparison} ${this.value(right)})`;
   }
 
-  /** @param {Expression} node */
-  number(node) {
+  number(node: Expression) {
     return node.type === 'NumericLiteral' ? this.value(node) : `lib.number(${this.value(node)})`;
   }
 
-  /** @param {Expression} node */
-  text(node) {
+  text(node: Expression) {
     const isText = node.type === 'StringLiteral' || (node.type === 'BinaryExpression' && node.operator === '..');
     return isText ? this.value(node) : `lib.string(${this.value(node)})`;
   }
 
-  /** @param {luaparse.CallExpression} node @returns {string} */
-  call({ base, arguments: args }) {
+  call({ base, arguments: args }: luaparse.CallExpression): string {
     if (base.type === 'Identifier') {
       const own = this.scope.find(base.name)?.name;
       return `${own ?? `lib.${base.name}`}(${this.spread(args)})`;
@@ -303,14 +275,13 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
   }
 }
 
-/** Whether an expression always yields a boolean. @param {Expression} node */
-function isCondition(node) {
+/** Whether an expression always yields a boolean. */
+function isCondition(node: Expression) {
   if (node.type === 'BinaryExpression') return node.operator in COMPARISONS;
   return (node.type === 'UnaryExpression' && node.operator === 'not') || node.type === 'BooleanLiteral';
 }
 
-/** @param {readonly Statement[]} body @returns {luaparse.ReturnStatement[]} */
-function returnsOf(body) {
+function returnsOf(body: readonly Statement[]): luaparse.ReturnStatement[] {
   return body.flatMap((node) => {
     if (node.type === 'ReturnStatement') return [node];
     if (node.type === 'IfStatement') return node.clauses.flatMap((clause) => returnsOf(clause.body));
@@ -318,22 +289,18 @@ function returnsOf(body) {
   });
 }
 
-/** @param {Expression} node @param {string} name */
-function isNamed(node, name) {
+function isNamed(node: Expression, name: string) {
   return node.type === 'Identifier' && node.name === name;
 }
 
-/** @param {Expression} node @param {string} owner @param {string} name */
-function isMember(node, owner, name) {
+function isMember(node: Expression, owner: string, name: string) {
   return node.type === 'MemberExpression' && isNamed(node.base, owner) && node.identifier.name === name;
 }
 
-/** @param {{ type: string } | null | undefined} node */
-function unknown(node) {
+function unknown(node: { type: string } | null | undefined) {
   return new TypeError(`No script has used this so far: ${JSON.stringify(node)}`);
 }
 
-/** @param {Error} error @returns {never} */
-function raise(error) {
+function raise(error: Error): never {
   throw error;
 }

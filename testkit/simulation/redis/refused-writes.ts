@@ -1,4 +1,7 @@
-/** @typedef {keyof typeof REPLIES} Refusal why a server that is up refuses writes */
+import type { RedisData } from './data.ts';
+
+/** Why a server that is up refuses writes. */
+export type Refusal = keyof typeof REPLIES;
 
 export const REPLIES = {
   OOM: "OOM command not allowed when used memory > 'maxmemory'.",
@@ -13,17 +16,14 @@ const WRITES = [...GROWING, 'DEL', 'HDEL', 'PEXPIRE', 'ZREM', 'ZPOPMIN'];
 /**
  * Wraps the data so that it refuses the writes of one script or command. A server that is out of memory refuses only
  * commands that can use more, and lets a script continue after any write, even one that changed nothing.
- *
- * @param {import('./data.ts').RedisData} data
- * @param {Refusal | undefined} refusal
  */
-export function refusingWrites(data, refusal) {
+export function refusingWrites(data: RedisData, refusal: Refusal | undefined) {
   if (!refusal) return data;
   let refused = refusal === 'OOM' ? GROWING : WRITES;
   return new Proxy(data, {
     get:
-      (_, /** @type {string} */ name) =>
-      (/** @type {unknown[]} */ ...args) => {
+      (_, name: string) =>
+      (...args: unknown[]) => {
         if (refused.includes(name)) throw new Error(REPLIES[refusal]);
         if (WRITES.includes(name)) refused = [];
         return Reflect.get(data, name).apply(data, args);

@@ -1,21 +1,23 @@
 import { createHash } from 'node:crypto';
-import { compileLua } from './lua.ts';
+import type { Machine } from '../world/machine.ts';
+import { compileLua, type CompiledScript } from './lua.ts';
 import { RedisData } from './data.ts';
 import { optionsOf, refuse, refuseAny } from './refusals.ts';
-import { refusingWrites, REPLIES } from './refused-writes.ts';
+import { refusingWrites, REPLIES, type Refusal } from './refused-writes.ts';
 
 /** The part of the server's reply to INFO that never changes. */
 const INFO = 'redis_version:7.0.15\r\nrole:master\r\nloading:0\r\n';
 
-/** @typedef {{ lua: string, run: import('./lua.ts').CompiledScript | undefined }} Known */
+interface Known {
+  lua: string;
+  run: CompiledScript | undefined;
+}
 
-/** All scripts that any server was ever sent, by their digest. @type {Map<string, Known>} */
-const known = new Map();
-/** @type {Map<string, string>} */
-const digests = new Map();
+/** All scripts that any server was ever sent, by their digest. */
+const known = new Map<string, Known>();
+const digests = new Map<string, string>();
 
-/** @param {string} lua */
-function digestOf(lua) {
+function digestOf(lua: string) {
   let digest = digests.get(lua);
   if (digest === undefined) {
     digest = createHash('sha1').update(lua).digest('hex');
@@ -25,42 +27,40 @@ function digestOf(lua) {
   return digest;
 }
 
-/** @typedef {string | number | undefined} Arg of a command */
+/** Of a command. */
+export type Arg = string | number | undefined;
 
-/**
- * A connection that receives pub/sub messages.
- *
- * @typedef {{ hear(channel: string, message: string): void }} Subscriber
- */
+/** A connection that receives pub/sub messages. */
+export interface Subscriber {
+  hear(channel: string, message: string): void;
+}
 
 /** A Redis server that runs the library's own scripts. */
 export class RedisServer {
   isUp = true;
-  /** Why the server refuses writes, if it does. @type {import('./refused-writes.ts').Refusal | undefined} */
-  refusal;
+  /** Why the server refuses writes, if it does. */
+  refusal: Refusal | undefined;
   /** The time that each command argument takes on a connection, in ms. Lets callers overload the server. */
   argumentMs = 0;
   /** What INFO says about memory. No key is ever evicted, whatever it says. */
   memory = { maxmemory_policy: 'noeviction', maxmemory: 0, used_memory: 0, evicted_keys: 0 };
   data = new RedisData(this);
-  /** @type {Set<string>} */
-  scripts = new Set();
-  /** @type {Map<string, Set<Subscriber>>} */
-  channels = new Map();
+  scripts = new Set<string>();
+  channels = new Map<string, Set<Subscriber>>();
   /** How far the server's wall clock has been stepped forward or back, in ms. */
   steppedMs = 0;
+  machine: Machine;
 
-  /** @param {import('../world/machine.ts').Machine} machine */
-  constructor(machine) {
+  constructor(machine: Machine) {
     this.machine = machine;
   }
 
   /**
    * Updates the time that commands see. Nothing expires between two commands of one script.
    *
-   * @param {number} now in ms of true time
+   * @param now in ms of true time
    */
-  tick(now) {
+  tick(now: number) {
     const us = Math.floor((this.machine.wallAt(now) + this.steppedMs) * 1_000);
     this.data.nowUs = us;
     this.data.nowMs = Math.floor(us / 1_000);
@@ -69,25 +69,22 @@ export class RedisServer {
   /**
    * Runs a command, and returns the reply as ioredis would.
    *
-   * @param {string} name
-   * @param {readonly Arg[]} args
-   * @param {number} now in ms of true time
-   * @param {Subscriber} connection
+   * @param now in ms of true time
    * @throws the server's error reply, or a TypeError for anything unimplemented
    */
-  run(name, args, now, connection) {
+  run(name: string, args: readonly Arg[], now: number, connection: Subscriber) {
     switch (name.toLowerCase()) {
       case 'evalsha':
-        if (!this.scripts.has(/** @type {string} */ (args[0]))) throw new Error('NOSCRIPT No matching script.');
-        return this.#evaluate(/** @type {string} */ (args[0]), args, now);
+        if (!this.scripts.has(args[0] as string)) throw new Error('NOSCRIPT No matching script.');
+        return this.#evaluate(args[0] as string, args, now);
       case 'eval': {
-        const digest = digestOf(/** @type {string} */ (args[0]));
+        const digest = digestOf(args[0] as string);
         this.scripts.add(digest);
         return this.#evaluate(digest, args, now);
       }
       case 'script': {
         if (String(args[0]).toUpperCase() !== 'LOAD' || args.length !== 2) refuse('SCRIPT', args[0]);
-        const digest = digestOf(/** @type {string} */ (args[1]));
+        const digest = digestOf(args[1] as string);
         this.scripts.add(digest);
         return digest;
       }
@@ -99,7 +96,7 @@ export class RedisServer {
         if (this.refusal === 'MISCONF') throw new Error(REPLIES.MISCONF);
         return 'PONG';
       case 'subscribe':
-        for (const channel of /** @type {string[]} */ (args)) {
+        for (const channel of args as string[]) {
           const subscribers = this.channels.get(channel) ?? new Set();
           this.channels.set(channel, subscribers.add(connection));
         }
@@ -109,65 +106,55 @@ export class RedisServer {
     }
   }
 
-  /** @param {string} name @param {readonly Arg[]} args @param {number} now */
-  #runOnData(name, args, now) {
+  #runOnData(name: string, args: readonly Arg[], now: number) {
     if (typeof Reflect.get(this.data, name) !== 'function') refuse(name);
     this.tick(now);
     const command = Reflect.get(refusingWrites(this.data, this.refusal), name);
     return answerOf(command.apply(this.data, args.map(String)));
   }
 
-  /** The Lua source of a script. @param {string} digest */
-  sourceOf(digest) {
+  /** The Lua source of a script. */
+  sourceOf(digest: string) {
     return known.get(digest)?.lua ?? '';
   }
 
-  /** Removes the subscriptions of a closed connection. @param {Subscriber} connection */
-  forget(connection) {
+  /** Removes the subscriptions of a closed connection. */
+  forget(connection: Subscriber) {
     for (const [channel, subscribers] of this.channels) {
       if (subscribers.delete(connection) && subscribers.size === 0) this.channels.delete(channel);
     }
   }
 
-  /** @param {string} digest @param {readonly Arg[]} args @param {number} now */
-  #evaluate(digest, args, now) {
-    const script = /** @type {Known} */ (known.get(digest));
+  #evaluate(digest: string, args: readonly Arg[], now: number) {
+    const script = known.get(digest) as Known;
     script.run ??= compileLua(script.lua);
     this.tick(now);
     const keys = [0];
     const count = Number(args[1]);
-    for (let index = 2; index < 2 + count; index++) keys.push(/** @type {any} */ (args[index]));
-    /** @type {unknown[]} */
-    const argv = [0];
+    for (let index = 2; index < 2 + count; index++) keys.push(args[index] as any);
+    const argv: unknown[] = [0];
     for (let index = 2 + count; index < args.length; index++) argv.push(String(args[index] ?? ''));
     return answerOf(script.run(refusingWrites(this.data, this.refusal), keys, argv));
   }
 
-  /** @param {string} channel @param {string} message */
-  publish(channel, message) {
+  publish(channel: string, message: string) {
     const subscribers = this.channels.get(channel);
     for (const subscriber of subscribers ?? []) subscriber.hear(channel, message);
     return subscribers?.size ?? 0;
   }
 
-  /** @param {string} channel */
-  listeners(channel) {
+  listeners(channel: string) {
     return this.channels.get(channel)?.size ?? 0;
   }
 }
 
-/**
- * Converts a script's return value to a reply: a table ends at its first nil, and numbers are truncated.
- *
- * @param {unknown} value
- * @returns {unknown}
- */
-function answerOf(value) {
+/** Converts a script's return value to a reply: a table ends at its first nil, and numbers are truncated. */
+function answerOf(value: unknown): unknown {
   if (typeof value === 'string') return value;
   if (typeof value === 'number') return Math.trunc(value);
   if (value === undefined || value === false) return null;
   if (value === true) return 1;
-  if (!Array.isArray(value)) return /** @type {{ ok?: string }} */ (value).ok ?? null;
+  if (!Array.isArray(value)) return (value as { ok?: string }).ok ?? null;
   const answer = [];
   for (let index = 1; index < value.length && value[index] !== undefined; index++) answer.push(answerOf(value[index]));
   return answer;

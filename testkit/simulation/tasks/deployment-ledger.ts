@@ -1,11 +1,14 @@
 import { Violation } from '../ledger.ts';
 import { EPOCH_MS } from '../world/world.ts';
+import type { Version } from './deployment-plan.ts';
 
-/**
- * @typedef {import('./deployment-plan.ts').Version} Version
- * @typedef {{ from: number, to: number }} Span in ms of true time
- * @typedef {Span & { tick: number | undefined, attempt: number, isLast: boolean, outcome?: 'ok' | 'failed' | 'lost' }} Run
- */
+/** In ms of true time. */
+export interface Span {
+  from: number;
+  to: number;
+}
+
+type Run = Span & { tick: number | undefined; attempt: number; isLast: boolean; outcome?: 'ok' | 'failed' | 'lost' };
 
 /** The maximum skew of a node's clock, in ms. */
 export const SKEW_MS = 3_000;
@@ -25,40 +28,37 @@ const CHECK_MS = 5_000;
 /** The states for which `tasks --check` fails. */
 const TROUBLE = new Set(['overdue', 'failed', 'missed']);
 
-/** The longest cooldown that a version sets, in ms. @param {Version} version */
-function cooldownOf({ kind, period, options: { minHold = 0 } }) {
+/** The longest cooldown that a version sets, in ms. */
+function cooldownOf({ kind, period, options: { minHold = 0 } }: Version) {
   return Math.max(minHold, kind === 'interval' ? 0.9 * period : 0);
 }
 
-/** Whether two spans meet, with the commands around them. @param {Span} one @param {Span} other */
-function overlaps(one, other) {
+/** Whether two spans meet, with the commands around them. */
+function overlaps(one: Span, other: Span) {
   return one.from - COMMANDS_MS <= other.to && other.from <= one.to + COMMANDS_MS;
 }
 
 /** Checks a task that changes across deployments against what really happened. Never reads the task's record. */
 export class DeploymentLedger {
-  /**
-   * The version that all nodes run, and since when. Undefined while the nodes differ.
-   *
-   * @type {{ version: Version, since: number, state: 'up' | 'down' | 'deleted' | 'removed' } | undefined}
-   */
-  calm;
-  /** Pauses and cooldowns. @type {(Span & { isPause?: boolean })[]} */
-  obstacles = [];
+  /** The version that all nodes run, and since when. Undefined while the nodes differ. */
+  calm: { version: Version; since: number; state: 'up' | 'down' | 'deleted' | 'removed' } | undefined;
+  /** Pauses and cooldowns. */
+  obstacles: (Span & { isPause?: boolean })[] = [];
   /** When the first node with the newest schedule started. */
   changedAt = 0;
-  /** The calls of intervals whose node began to shut down meanwhile, and that didn't run. @type {Span[]} */
-  leftCalls = [];
-  /** @type {Run[]} */
-  #runs = [];
-  /** The result of each tick that has been due. @type {Map<number, string>} */
-  #ticks = new Map();
+  /** The calls of intervals whose node began to shut down meanwhile, and that didn't run. */
+  leftCalls: Span[] = [];
+  now: () => number;
+  found: (violation: Violation) => void;
+  #runs: Run[] = [];
+  /** The result of each tick that has been due. */
+  #ticks = new Map<number, string>();
   #removedAt = -1;
   /** No run may begin before this, whichever of the deployed versions starts it. */
   #cooldownUntil = 0;
 
-  /** @param {() => number} now the true time @param {(violation: Violation) => void} found */
-  constructor(now, found) {
+  /** @param now the true time */
+  constructor(now: () => number, found: (violation: Violation) => void) {
     this.now = now;
     this.found = found;
   }
@@ -68,51 +68,38 @@ export class DeploymentLedger {
     return [...this.#ticks.values()];
   }
 
-  /** @param {number} tick */
-  due(tick) {
+  due(tick: number) {
     if (!this.#ticks.has(tick)) this.#ticks.set(tick, 'not run, while deploying');
   }
 
-  /**
-   * Called when a node runs a version, which may shorten the current cooldown to that version's.
-   *
-   * @param {Version} version
-   */
-  deployed({ kind, period }) {
+  /** Called when a node runs a version, which may shorten the current cooldown to that version's. */
+  deployed({ kind, period }: Version) {
     const ownMs = kind === 'interval' ? 0.9 * period : 0;
     this.#cooldownUntil = Math.min(this.#cooldownUntil, (this.#runs.at(-1)?.from ?? 0) + ownMs);
   }
 
-  /** @param {Version} version @param {Version[]} live @param {number | undefined} tick @param {number} attempt */
-  began(version, live, tick, attempt) {
+  began(version: Version, live: Version[], tick: number | undefined, attempt: number) {
     const from = this.now();
     if (from < this.#cooldownUntil - COMMANDS_MS) this.#broken('twice', 'an interval runs twice in one period');
     if (tick !== undefined && attempt === 1 && this.#runs.some((run) => run.tick === tick)) {
       this.#broken('twice', `tick ${tick} runs again`);
     }
-    /** @type {Run} */
-    const run = { from, to: Infinity, tick, attempt, isLast: attempt >= (version.options.attempts ?? 1) };
+    const run: Run = { from, to: Infinity, tick, attempt, isLast: attempt >= (version.options.attempts ?? 1) };
     this.#runs.push(run);
     this.#cooldownUntil = Infinity;
     for (const each of [version, ...live]) this.deployed(each);
     return run;
   }
 
-  /** @param {Run} run @param {NonNullable<Run['outcome']>} outcome */
-  ended(run, outcome) {
+  ended(run: Run, outcome: NonNullable<Run['outcome']>) {
     Object.assign(run, { to: this.now(), outcome });
     if (run.tick === undefined || outcome !== 'ok') return;
     const isLate = run.from + EPOCH_MS - run.tick > 60_000;
     this.#ticks.set(run.tick, isLate ? 'completed late, while deploying' : 'completed, while deploying');
   }
 
-  /**
-   * Checks that a call was skipped only because another node ran it, or a run, pause or cooldown blocked it.
-   *
-   * @param {Span} call
-   * @param {number} [tick]
-   */
-  skipped({ from, to }, tick) {
+  /** Checks that a call was skipped only because another node ran it, or a run, pause or cooldown blocked it. */
+  skipped({ from, to }: Span, tick?: number) {
     if (tick !== undefined && this.#runs.some((run) => run.tick === tick)) return;
     // A node that begins to shut down just after it got the lock leaves an interval's run to the next call.
     if (tick === undefined && this.leftCalls.some((left) => left.from <= to && from <= left.to)) return;
@@ -123,7 +110,7 @@ export class DeploymentLedger {
     }));
     const dueAt = tick === undefined ? from : tick - EPOCH_MS;
     // A pause also stops a late call for a tick that it covers. Anything else must be in the way of the call itself.
-    const isInTheWay = (/** @type {DeploymentLedger['obstacles'][number]} */ span) =>
+    const isInTheWay = (span: DeploymentLedger['obstacles'][number]) =>
       overlaps(span, { from, to }) || (span.isPause && overlaps(span, { from: dueAt, to: dueAt }));
     const version = this.#settledVersion(from);
     // A `minHold` of up to one period ends before the next tick, but a retry may take that tick's place.
@@ -140,28 +127,24 @@ export class DeploymentLedger {
   /**
    * Checks that the cooldown fits the deployed version after one period, by which time every node has made a call.
    *
-   * @param {number} remainingMs of the cooldown that Redis has now
+   * @param remainingMs of the cooldown that Redis has now
    */
-  startCooldown(remainingMs) {
+  startCooldown(remainingMs: number) {
     const version = this.#settledVersion(this.now());
     const ownMs = version ? cooldownOf(version) : Infinity;
     if (remainingMs <= ownMs) return;
     this.#broken('cooldown', `${remainingMs} ms are left of a cooldown, and the deployed code sets ${ownMs} ms`);
   }
 
-  /** The version that all nodes run, if each has made a call by a time. @param {number} at */
-  #settledVersion(at) {
+  /** The version that all nodes run, if each has made a call by a time. */
+  #settledVersion(at: number) {
     if (this.calm?.state !== 'up') return undefined;
     const { version, since } = this.calm;
     return at < since + version.period + version.lateMs + NOTICE_MS ? undefined : version;
   }
 
-  /**
-   * Checks that, after a deployment has settled, the task is unhealthy if and only if work is outstanding.
-   *
-   * @param {string | undefined} state
-   */
-  listed(state) {
+  /** Checks that, after a deployment has settled, the task is unhealthy if and only if work is outstanding. */
+  listed(state: string | undefined) {
     if (!this.calm) return;
     const { kind, period } = this.calm.version;
     if (this.calm.state === 'down' && kind === 'cron') this.due(Math.floor((EPOCH_MS + this.now()) / period) * period);
@@ -179,10 +162,9 @@ export class DeploymentLedger {
   /**
    * Whether work is outstanding. Undefined if either answer is valid, such as during a run.
    *
-   * @param {NonNullable<DeploymentLedger['calm']>} calm
-   * @param {string} shown the state that the task is listed with
+   * @param shown the state that the task is listed with
    */
-  #isUndone({ version, since, state }, shown) {
+  #isUndone({ version, since, state }: NonNullable<DeploymentLedger['calm']>, shown: string) {
     const now = this.now();
     const last = this.#runs.findLast(({ from }) => from > this.#removedAt);
     if (last && (now < last.to + COMMANDS_MS || last.outcome === 'lost')) return undefined;
@@ -200,12 +182,8 @@ export class DeploymentLedger {
     return hasTicks && this.#ticks.get(newest)?.startsWith('not run') ? undefined : false;
   }
 
-  /**
-   * Whether an interval is overdue only because new nodes count it from their own start.
-   *
-   * @param {NonNullable<DeploymentLedger['calm']>} calm
-   */
-  #awaitsFirstRun({ version: { kind, period }, since }) {
+  /** Whether an interval is overdue only because new nodes count it from their own start. */
+  #awaitsFirstRun({ version: { kind, period }, since }: NonNullable<DeploymentLedger['calm']>) {
     const last = this.#runs.at(-1) ?? { from: 0, to: 0 };
     const resumes = this.obstacles.filter(({ isPause }) => isPause).map(({ to }) => to - SKEW_MS);
     const dueAt = Math.max(last.to - SKEW_MS, this.changedAt - SKEW_MS, ...resumes) + 2 * period;
@@ -215,10 +193,8 @@ export class DeploymentLedger {
   /**
    * Whether an old schedule's cooldown has just ended. Until then, a node with `catchUp` or `attempts` couldn't record
    * the new schedule.
-   *
-   * @param {NonNullable<DeploymentLedger['calm']>} calm
    */
-  #awaitsNextCheck({ version: { kind, options }, since }) {
+  #awaitsNextCheck({ version: { kind, options }, since }: NonNullable<DeploymentLedger['calm']>) {
     const cooldown = this.obstacles.findLast(({ isPause }) => !isPause);
     if (kind !== 'cron' || !(options.catchUp || options.attempts) || !cooldown) return false;
     return (
@@ -226,8 +202,7 @@ export class DeploymentLedger {
     );
   }
 
-  /** @param {string} kind @param {string} what */
-  #broken(kind, what) {
+  #broken(kind: string, what: string) {
     this.found(new Violation(kind, what));
   }
 }

@@ -1,14 +1,16 @@
+import type { TaskStatus } from 'nestjs-redis-lock';
 import { ALONE, describe, isStillOurs, Violation } from '../ledger.ts';
-import { World } from '../world/world.ts';
-import { DeploymentLedger, SKEW_MS } from './deployment-ledger.ts';
+import { World, type Node } from '../world/world.ts';
+import { DeploymentLedger, SKEW_MS, type Span } from './deployment-ledger.ts';
 import { EVENT } from '../events.ts';
 import { coreOf } from '../core-of.ts';
+import type { DeploymentPlan, Version } from './deployment-plan.ts';
 
-/**
- * @typedef {import('../world/world.ts').Node} Node
- * @typedef {import('./deployment-plan.ts').Version} Version
- * @typedef {{ version: Version, isDeleted: boolean, guarded?: () => Promise<unknown> }} App
- */
+interface App {
+  version: Version;
+  isDeleted: boolean;
+  guarded?: () => Promise<unknown>;
+}
 
 const NAME = 'export';
 const LOCK = `lock:{scheduler:${NAME}}`;
@@ -22,33 +24,29 @@ const TAKE_OVER_MS = 15_000;
 
 /** A world in which the task changes: other schedules and options are deployed node by node, and jobs are deleted. */
 export class DeploymentWorld extends World {
-  /**
-   * Keeps every task referenced, so that the history doesn't depend on the garbage collector.
-   *
-   * @type {Map<Node, App>}
-   */
-  #apps = new Map();
-  /** A client without the task, as on the command line. @type {Node | undefined} */
-  #monitor;
+  deployments;
+  calls;
+  /** Keeps every task referenced, so that the history doesn't depend on the garbage collector. */
+  #apps = new Map<Node, App>();
+  /** A client without the task, as on the command line. */
+  #monitor: Node | undefined;
   /** The version that newly started nodes run. */
   #version;
-  /** The ticks that a node with `catchUp` or `attempts` has reported as missed. @type {Set<number>} */
-  #givenUp = new Set();
+  /** The ticks that a node with `catchUp` or `attempts` has reported as missed. */
+  #givenUp = new Set<number>();
 
-  /** @param {ConstructorParameters<typeof World>} args */
-  constructor(...args) {
+  constructor(...args: ConstructorParameters<typeof World>) {
     super(...args);
     const { scheduler } = this;
-    this.deployments = /** @type {import('./deployment-plan.ts').DeploymentPlan} */ (this.plan.deployments);
-    this.#version = /** @type {Version} */ (this.deployments.versions[0]);
+    this.deployments = this.plan.deployments as DeploymentPlan;
+    this.#version = this.deployments.versions[0] as Version;
     this.calls = new DeploymentLedger(
       () => scheduler.now,
       (violation) => this.violated(violation),
     );
     for (const { data } of this.servers) {
       const expire = data.PEXPIRE.bind(data);
-      /** @type {import('./deployment-ledger.ts').Span | undefined} */
-      let cooldown;
+      let cooldown: Span | undefined;
       data.PEXPIRE = (key, ms) => {
         if (key === LOCK && data.HGET(key, '@rest')) {
           if (cooldown) cooldown.to = Math.min(cooldown.to, scheduler.now);
@@ -60,8 +58,7 @@ export class DeploymentWorld extends World {
     this.startNode();
   }
 
-  /** @override @param {Node} node */
-  begin(node) {
+  override begin(node: Node) {
     if (this.#monitor) {
       node.machine.wallMs += (2 * this.random() - 1) * SKEW_MS;
       const app = { version: this.#version, isDeleted: false };
@@ -90,15 +87,14 @@ export class DeploymentWorld extends World {
     return calls.results;
   }
 
-  /** @param {Node} monitor */
-  async #deploy({ client }) {
+  async #deploy({ client }: Node) {
     const { scheduler, calls, deployments } = this;
     for (const [index, { kind, version, nodeMs, pauseMs, ms }] of deployments.steps.entries()) {
       const end = scheduler.now + ms;
       await this.#pass(1_000);
       if (this.isOver) return;
       const old = this.#version;
-      this.#version = /** @type {Version} */ (deployments.versions[version]);
+      this.#version = deployments.versions[version] as Version;
       if (old.kind !== this.#version.kind || old.period !== this.#version.period) calls.changedAt = scheduler.now;
       this.note(index, () => `STEP: ${kind} ${JSON.stringify(this.#version)}`);
       if (pauseMs > 0 && calls.calm && calls.calm.state !== 'removed') {
@@ -123,28 +119,25 @@ export class DeploymentWorld extends World {
     }
   }
 
-  /** Waits for the calls that are under way, and for their retries. @param {Node['client']} client */
-  async #remove(client) {
+  /** Waits for the calls that are under way, and for their retries. */
+  async #remove(client: Node['client']) {
     await this.#pass(2 * TAKE_OVER_MS);
     // `--library` may point to a build without `removeTask`.
     return !this.isOver && 'removeTask' in client && client.removeTask(NAME);
   }
 
-  /** @param {Node} node */
-  #shutDown(node) {
+  #shutDown(node: Node) {
     if (this.isOver) return;
     this.note(EVENT.shutdown, () => `${node.name} shuts down`);
     this.leaving.push(...this.nodes.splice(this.nodes.indexOf(node), 1));
     this.on(node.machine, () => void node.client.close());
   }
 
-  /** @param {Node} monitor */
-  async #watch({ client }) {
+  async #watch({ client }: Node) {
     for (await this.sleep(LOOK_MS); !this.isOver; await this.sleep(LOOK_MS)) {
       const { calm } = this.calls;
       // What `listTasks` does once it has scanned for the names.
-      /** @type {import('nestjs-redis-lock').TaskStatus[]} */
-      const [status] = await coreOf(client).taskControl.describe([NAME]);
+      const [status]: TaskStatus[] = await coreOf(client).taskControl.describe([NAME]);
       if (calm !== this.calls.calm || this.isOver) continue;
       this.trace?.add(`the monitor sees ${status?.health.state}`);
       this.calls.listed(status?.health.state);
@@ -152,19 +145,18 @@ export class DeploymentWorld extends World {
     }
   }
 
-  /** Fires the task as a `CronJob` or `setInterval` does. @param {Node} node @param {App} app */
-  async #schedule(node, app) {
+  /** Fires the task as a `CronJob` or `setInterval` does. */
+  async #schedule(node: Node, app: App) {
     const { kind, period, lateMs, options } = app.version;
     const { wallNow } = this.library.time;
-    const after = (/** @type {number} */ ms) => (kind === 'cron' ? Math.floor(ms / period) * period : ms) + period;
+    const after = (ms: number) => (kind === 'cron' ? Math.floor(ms / period) * period : ms) + period;
     const isActive = () => !this.isOver && !app.isDeleted && this.nodes.includes(node);
-    /** @type {Date | null} */
-    let firedAt = null;
+    let firedAt: Date | null = null;
     const job = {
       cronTime: {
         source: `each ${period} ms`,
         timeZone: 'UTC',
-        getNextDateFrom: (/** @type {Date} */ start) => ({ toMillis: () => after(start.getTime()) }),
+        getNextDateFrom: (start: Date) => ({ toMillis: () => after(start.getTime()) }),
       },
       lastDate: () => firedAt,
       get isActive() {
@@ -176,7 +168,7 @@ export class DeploymentWorld extends World {
     const guarded = (app.guarded = node.client.guard(NAME, work, { ...options, ...schedule }));
     const isPlain = !options.catchUp && !options.attempts;
     if (!isPlain) node.client.events.on('missed', ({ tick }) => this.#givenUp.add(tick));
-    const maySkip = (/** @type {number} */ tick) => isPlain && this.#givenUp.has(tick);
+    const maySkip = (tick: number) => isPlain && this.#givenUp.has(tick);
     // A tick can fall between an old node whose clock is behind and a new one whose clock is ahead.
     if (kind === 'cron' && wallNow() % period < 2 * SKEW_MS) this.calls.due(after(wallNow()) - period);
     for (let next = after(wallNow()); isActive(); next = kind === 'cron' ? after(wallNow()) : next + period) {
@@ -189,13 +181,12 @@ export class DeploymentWorld extends World {
     }
   }
 
-  /**
-   * @param {Node} node
-   * @param {() => Promise<unknown>} guarded
-   * @param {number | undefined} tick
-   * @param {(tick: number) => boolean} maySkip
-   */
-  async #call(node, guarded, tick, maySkip) {
+  async #call(
+    node: Node,
+    guarded: () => Promise<unknown>,
+    tick: number | undefined,
+    maySkip: (tick: number) => boolean,
+  ) {
     const from = this.scheduler.now;
     try {
       if ((await guarded()) || (tick !== undefined && maySkip(tick))) return;
@@ -213,8 +204,7 @@ export class DeploymentWorld extends World {
     }
   }
 
-  /** @param {Node} node @param {Version} version */
-  async #work({ name, machine, busy }, version) {
+  async #work({ name, machine, busy }: Node, version: Version) {
     const { tick, attempt } = this.library.currentTask();
     const lock = this.library.currentLock();
     const who = `${name}, attempt ${attempt} of tick ${tick}`;
@@ -234,8 +224,8 @@ export class DeploymentWorld extends World {
     return true;
   }
 
-  /** Sleeps in steps, so that no timer outlives the world. @param {number} ms */
-  async #pass(ms) {
+  /** Sleeps in steps, so that no timer outlives the world. */
+  async #pass(ms: number) {
     for (let left = ms; left > 0 && !this.isOver; left -= 30_000) await this.sleep(Math.min(left, 30_000));
   }
 }

@@ -1,23 +1,30 @@
 import { randomOf } from '../../campaign/plan.ts';
-import { addRefusals, planOf } from '../plan.ts';
+import { addRefusals, planOf, type Plan } from '../plan.ts';
 import { deploymentPlanOf } from './deployment-plan.ts';
 
-/**
- * @typedef {object} TaskPlan the scheduled task that all nodes have; times are in ms
- * @property {number} period
- * @property {number} workMs how long a run takes at most
- * @property {number} throws the fraction of runs that throw
- * @property {number} [standby] the fraction of nodes whose `when` is false until the plan ends
- * @property {{ ttl: number, catchUp?: number, attempts?: number }} options
- * @property {{ at: number, kind: (typeof ACTIONS)[number], pick: number, share: number }[]} actions what the operator
- *   does
- *
- * @typedef {object} RedlockTaskPlan the scheduled task that all nodes have, on Redlock
- * @property {'cron' | 'interval'} kind
- * @property {number} period
- * @property {number} workMs how long a run takes at most
- * @property {number} delayMs the longest fixed delay between a node and a server, each way
- */
+/** The scheduled task that all nodes have; times are in ms. */
+export interface TaskPlan {
+  period: number;
+  /** How long a run takes at most. */
+  workMs: number;
+  /** The fraction of runs that throw. */
+  throws: number;
+  /** The fraction of nodes whose `when` is false until the plan ends. */
+  standby?: number;
+  options: { ttl: number; catchUp?: number; attempts?: number };
+  /** What the operator does. */
+  actions: { at: number; kind: (typeof ACTIONS)[number]; pick: number; share: number }[];
+}
+
+/** The scheduled task that all nodes have, on Redlock. */
+export interface RedlockTaskPlan {
+  kind: 'cron' | 'interval';
+  period: number;
+  /** How long a run takes at most. */
+  workMs: number;
+  /** The longest fixed delay between a node and a server, each way. */
+  delayMs: number;
+}
 
 /** The number of ticks per seed. */
 const TICKS = 50;
@@ -28,7 +35,7 @@ const STANDBY_FROM_SEED = 100_000_000;
 const NO_CALLERS = { callers: 0, keys: 0, operations: [], ttls: [] };
 
 /** None of these faults loses data in Redis, because a task has no guarantees once its record is lost. */
-const FAULTS = /** @type {const} */ ([
+const FAULTS = [
   'crash',
   'deployment',
   'outage',
@@ -39,18 +46,15 @@ const FAULTS = /** @type {const} */ ([
   'set clock',
   'server stops',
   'server restarts',
-]);
+] as const;
 
-const ACTIONS = /** @type {const} */ (['pause', 'pause until', 'resume', 'resume', 'run', 'run a tick', 'switch off']);
+const ACTIONS = ['pause', 'pause until', 'resume', 'resume', 'run', 'run a tick', 'switch off'] as const;
 
 /**
  * Builds a plan in which nodes run a scheduled task instead of callers. For every third seed, deployments change the
  * task and there are no faults, so that each skipped call and each alarm can be checked.
- *
- * @param {number} seed
- * @returns {import('../plan.ts').Plan}
  */
-export function taskPlanOf(seed) {
+export function taskPlanOf(seed: number): Plan {
   const random = randomOf(seed ^ 0x71c5);
   const base = { ...planOf(seed, 'single'), ...NO_CALLERS };
   if (seed % 3 === 0) {
@@ -59,12 +63,10 @@ export function taskPlanOf(seed) {
     const ms = deployments.steps.reduce((sum, step) => sum + step.ms, 0);
     return { ...base, ms, clients, slowMs: 20, lateGrants: 0, clockError: 0, aheadMs: 0, faults: [], deployments };
   }
-  /** @template T @param {readonly T[]} values */
-  const oneOf = (values) => /** @type {T} */ (values[Math.floor(random() * values.length)]);
+  const oneOf = <T>(values: readonly T[]) => values[Math.floor(random() * values.length)] as T;
   const period = oneOf([2_000, 10_000, 40_000, 120_000]);
   const workMs = oneOf([5, 1_000, 5_000, 20_000]);
-  /** @type {TaskPlan['options']} */
-  let options = {
+  let options: TaskPlan['options'] = {
     ttl: oneOf([2_500, 10_000, 30_000]),
     catchUp: oneOf([undefined, 45_000, 3_600_000, 3_600_000]),
     attempts: oneOf([2, 3, 5]),
@@ -72,7 +74,7 @@ export function taskPlanOf(seed) {
   if (options.catchUp && random() < 0.25) options.attempts = 1;
   if (random() < 0.5) options = { ttl: options.ttl };
   // Some plans have only clean shutdowns, which must not drop a tick that a node has claimed.
-  const kinds = random() < 0.15 ? [/** @type {const} */ ('replace')] : FAULTS.filter(() => random() < 0.5);
+  const kinds = random() < 0.15 ? ['replace' as const] : FAULTS.filter(() => random() < 0.5);
   const faults = Array.from({ length: Math.floor(random() * (kinds.length === 1 ? 40 : 8 * kinds.length)) }, () => ({
     // Most of a period is idle, so faults aim at the commands that begin a run, and at the run.
     at: Math.floor(random() * TICKS) * period + random() * oneOf([4, 40, workMs, period]),
@@ -108,18 +110,14 @@ export function taskPlanOf(seed) {
 /**
  * Builds a plan in which nodes fire a task simultaneously on Redlock, which causes split votes. At most a minority of
  * the servers dies, and a round trip takes at most about half of `nodeTimeout`, so no tick should be dropped.
- *
- * @param {number} seed
- * @returns {import('../plan.ts').Plan}
  */
-export function redlockTaskPlanOf(seed) {
+export function redlockTaskPlanOf(seed: number): Plan {
   const random = randomOf(seed ^ 0x71c5);
-  /** @template const T @param {readonly T[]} values */
-  const oneOf = (values) => /** @type {T} */ (values[Math.floor(random() * values.length)]);
+  const oneOf = <const T>(values: readonly T[]) => values[Math.floor(random() * values.length)] as T;
   const [servers, period] = [oneOf([3, 5]), oneOf([2_000, 10_000])];
   const faults = Array.from({ length: Math.floor((random() * (servers + 1)) / 2) }, () => ({
     at: oneOf([0, Math.floor(random() * TICKS) * period + random() * oneOf([40, period])]),
-    kind: /** @type {const} */ ('server dies'),
+    kind: 'server dies' as const,
     pick: random(),
     share: 1,
   }));
@@ -141,12 +139,16 @@ export function redlockTaskPlanOf(seed) {
   };
 }
 
-/** The `cronTime` of a job that fires at each multiple of a period. @param {number} period in ms */
-export function cronTimeOf(period) {
-  const after = (/** @type {Date} */ start) => (Math.floor(start.getTime() / period) + 1) * period;
+/**
+ * The `cronTime` of a job that fires at each multiple of a period.
+ *
+ * @param period in ms
+ */
+export function cronTimeOf(period: number) {
+  const after = (start: Date) => (Math.floor(start.getTime() / period) + 1) * period;
   return {
     source: `every ${period} ms`,
     timeZone: 'UTC',
-    getNextDateFrom: (/** @type {Date} */ start) => ({ toMillis: () => after(start) }),
+    getNextDateFrom: (start: Date) => ({ toMillis: () => after(start) }),
   };
 }

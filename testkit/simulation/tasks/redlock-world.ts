@@ -1,8 +1,6 @@
 import { ALONE, Violation } from '../ledger.ts';
-import { EPOCH_MS, World } from '../world/world.ts';
-import { cronTimeOf } from './plan.ts';
-
-/** @typedef {import('../world/world.ts').Node} Node */
+import { EPOCH_MS, World, type Node } from '../world/world.ts';
+import { cronTimeOf, type RedlockTaskPlan } from './plan.ts';
 
 const NAME = 'export';
 
@@ -17,17 +15,15 @@ const SETTLE_MS = 30_000;
 
 /** A world whose nodes fire one task simultaneously. Redlock keeps no task record, so only the runs are checked. */
 export class RedlockTaskWorld extends World {
-  #task = /** @type {import('./plan.ts').RedlockTaskPlan} */ (this.plan.redlockTask);
+  #task = this.plan.redlockTask as RedlockTaskPlan;
   #cooldownMs = this.#task.kind === 'interval' ? 0.9 * this.#task.period : 0;
 
   /** Tick times, like run times, are in ms since the simulation began. */
   #ticks = Array.from({ length: this.plan.ms / this.#task.period }, (_, index) => (index + 1) * this.#task.period);
 
-  /** @type {{ tick: number, start: number, end: number }[]} */
-  #runs = [];
+  #runs: { tick: number; start: number; end: number }[] = [];
 
-  /** @override @param {Node} node */
-  begin(node) {
+  override begin(node: Node) {
     const delays = new Map(this.servers.map((server) => [server, this.random() * this.#task.delayMs]));
     this.network.delays.set(node.machine, delays);
     void this.#schedule(node);
@@ -47,12 +43,12 @@ export class RedlockTaskWorld extends World {
     });
   }
 
-  /** Nodes that start together fire an interval together too. @param {Node} node */
-  async #schedule(node) {
+  /** Nodes that start together fire an interval together too. */
+  async #schedule(node: Node) {
     const { kind, period } = this.#task;
     const now = () => this.library.time.wallNow() - EPOCH_MS;
     const job = { cronTime: cronTimeOf(period), isActive: true };
-    const work = async (/** @type {number} */ tick) => this.#work(node, tick);
+    const work = async (tick: number) => this.#work(node, tick);
     const guarded = node.client.guard(NAME, work, kind === 'cron' ? { job: () => job } : { every: period });
     for (const tick of this.#ticks) {
       while (now() < tick) await this.sleep(tick - now());
@@ -62,8 +58,7 @@ export class RedlockTaskWorld extends World {
     job.isActive = false;
   }
 
-  /** @param {Node} node @param {number} tick */
-  async #work({ name, machine }, tick) {
+  async #work({ name, machine }: Node, tick: number) {
     const who = `${name}, ${this.#task.kind} tick at ${tick} ms`;
     const run = { tick, start: this.scheduler.now, end: Infinity };
     this.note(tick, () => `${who} begins`);

@@ -1,12 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { heal, LONGEST } from '../faults.ts';
 import { ALONE, describe, isStillOurs, Violation } from '../ledger.ts';
-import { EPOCH_MS, World } from '../world/world.ts';
-import { cronTimeOf } from './plan.ts';
+import type { Fault } from '../plan.ts';
+import type { Call } from '../recovery-rules.ts';
+import { EPOCH_MS, World, type Node } from '../world/world.ts';
+import { cronTimeOf, type TaskPlan } from './plan.ts';
 import { SKEW_MS, TickLedger } from './tick-ledger.ts';
-
-/** @typedef {import('../world/world.ts').Node} Node */
-/** @typedef {import('../recovery-rules.ts').Call} Call */
 
 const NAME = 'export';
 const RECORD = `lock:{scheduler:${NAME}}:answer`;
@@ -43,30 +42,29 @@ const MISSED_MS = 60_000;
 /** The default `retryDelay`, in ms. It doubles with each attempt. */
 const RETRY_DELAY_MS = 1_000;
 
-/** How much later a fault can make a start look, in ms. @param {import('../plan.ts').Fault} fault */
-function delayOf({ kind, share }) {
+/** How much later a fault can make a start look, in ms. */
+function delayOf({ kind, share }: Fault) {
   if (kind === 'stop') return share * LONGEST.stop;
   return kind === 'set clock' ? Math.max(0, 2 * share - 1) * LONGEST.clock : 0;
 }
 
 /** A world whose nodes share one scheduled task. */
 export class TaskWorld extends World {
-  /** The pauses that Redis had when each node last got the task's lock. @type {Map<string, TickLedger['pauses']>} */
-  #pausesAtGrant = new Map();
+  task;
+  ticks;
+  /** The pauses that Redis had when each node last got the task's lock. */
+  #pausesAtGrant = new Map<string, TickLedger['pauses']>();
   #pausesChangedAt = -Infinity;
 
   /**
    * The latest tick that has fired on each node. It replaces earlier ones, even if the clock is set back afterwards.
-   *
-   * @type {Map<Node, number>}
    */
-  #fired = new Map();
+  #fired = new Map<Node, number>();
 
-  /** The nodes that have begun to close. A paused process can't, so its job is on until then. @type {Set<Node>} */
-  #closing = new Set();
+  /** The nodes that have begun to close. A paused process can't, so its job is on until then. */
+  #closing = new Set<Node>();
 
-  /** @type {Set<Node>} */
-  #standby = new Set();
+  #standby = new Set<Node>();
 
   /** When the application turns its jobs back on, in the scheduler's time. */
   #offUntil = 0;
@@ -77,10 +75,9 @@ export class TaskWorld extends World {
   /** When the work of a run last ended, in the scheduler's time. */
   #workedAt = 0;
 
-  /** @param {ConstructorParameters<typeof World>} args */
-  constructor(...args) {
+  constructor(...args: ConstructorParameters<typeof World>) {
     super(...args);
-    this.task = /** @type {import('./plan.ts').TaskPlan} */ (this.plan.task);
+    this.task = this.plan.task as TaskPlan;
     this.ticks = new TickLedger(
       this.task,
       (violation) => this.violated(violation),
@@ -99,8 +96,7 @@ export class TaskWorld extends World {
     this.on(this.environment, () => void this.#beOnCall());
   }
 
-  /** @override @param {Node} node */
-  begin(node) {
+  override begin(node: Node) {
     const { events } = node.client;
     if (this.task.standby && this.random() < this.task.standby) this.#standby.add(node);
     events.on('acquired', () => void this.#pausesAtGrant.set(node.name, this.ticks.pauses));
@@ -119,8 +115,7 @@ export class TaskWorld extends World {
     void this.#schedule(node);
   }
 
-  /** @override @param {Node} node */
-  async closeNode(node) {
+  override async closeNode(node: Node) {
     this.#closing.add(node);
     return super.closeNode(node);
   }
@@ -146,8 +141,8 @@ export class TaskWorld extends World {
     return results().map(({ result }) => result);
   }
 
-  /** When the last ticks must be completed or reported, in the scheduler's time. @param {number} upAt */
-  #settledBy(upAt) {
+  /** When the last ticks must be completed or reported, in the scheduler's time. */
+  #settledBy(upAt: number) {
     const { options, workMs, period } = this.task;
     const { ttl, attempts = 1 } = options;
     const tickMs = attempts * (PROMISED_MS + workMs) + (2 ** (attempts - 1) - 1) * RETRY_DELAY_MS;
@@ -158,23 +153,22 @@ export class TaskWorld extends World {
     return Math.max(upAt, resumedAt) + ttl + MISSED_MS + 2 * tickMs;
   }
 
-  /** @param {Parameters<TickLedger['configured']>[0]} settings */
-  #configure(settings) {
+  #configure(settings: Parameters<TickLedger['configured']>[0]) {
     if (!isDeepStrictEqual(settings.pauses, this.ticks.pauses)) this.#pausesChangedAt = this.scheduler.now;
     this.ticks.configured(settings);
   }
 
-  /** The option `when`. @param {Node} node */
-  #mayRun(node) {
+  /** The option `when`. */
+  #mayRun(node: Node) {
     return !this.#standby.has(node) || this.scheduler.now > this.plan.ms;
   }
 
-  /** Fires the task by the node's wall clock, as a `CronJob` does. @param {Node} node */
-  async #schedule(node) {
+  /** Fires the task by the node's wall clock, as a `CronJob` does. */
+  async #schedule(node: Node) {
     const { period, options } = this.task;
     const { wallNow } = this.library.time;
     const { ticks } = this;
-    const after = (/** @type {number} */ ms) => (Math.floor(ms / period) + 1) * period;
+    const after = (ms: number) => (Math.floor(ms / period) + 1) * period;
     const isActive = () => !this.isOver && !this.#closing.has(node);
     const isOn = () => isActive() && this.scheduler.now >= this.#offUntil;
     const job = {
@@ -185,7 +179,7 @@ export class TaskWorld extends World {
         return isOn();
       },
     };
-    const work = async (/** @type {Call | undefined} */ call) => this.#work(node, call);
+    const work = async (call: Call | undefined) => this.#work(node, call);
     const guarded = node.client.guard(NAME, work, { ...options, job: () => job, when: () => this.#mayRun(node) });
     for (let next = after(wallNow()); isActive();) {
       if (wallNow() >= next) {
@@ -200,14 +194,10 @@ export class TaskWorld extends World {
     }
   }
 
-  /**
-   * Reports a violation if a call rejects for any reason but its own work or a fault.
-   *
-   * @param {Promise<unknown>} call
-   */
-  #expect(call) {
+  /** Reports a violation if a call rejects for any reason but its own work or a fault. */
+  #expect(call: Promise<unknown>) {
     const [wasStored, since] = [this.#isStored, this.scheduler.now];
-    call.catch((/** @type {unknown} */ error) => {
+    call.catch((error: unknown) => {
       // Until a task is stored, only nodes with an active job know about it.
       if (!wasStored && String(error).includes('there is no task named')) return;
       // The error of a run on another node is a copy, with only its name and text.
@@ -222,8 +212,12 @@ export class TaskWorld extends World {
     });
   }
 
-  /** The faults that have been in effect at any moment since a time. @param {number} since in the scheduler's time */
-  #faultsSince(since) {
+  /**
+   * The faults that have been in effect at any moment since a time.
+   *
+   * @param since in the scheduler's time
+   */
+  #faultsSince(since: number) {
     const { plan, scheduler, task } = this;
     return plan.faults.filter(({ at, kind, share }) => {
       const awayMs =
@@ -240,8 +234,7 @@ export class TaskWorld extends World {
     const { period, actions } = this.task;
     const { scheduler, nodes, ticks } = this;
     const { wallNow } = this.library.time;
-    /** @param {number} pick @param {(client: Node['client']) => Promise<unknown>} action */
-    const act = (pick, action) => {
+    const act = (pick: number, action: (client: Node['client']) => Promise<unknown>) => {
       const node = nodes[Math.floor(pick * nodes.length)];
       if (node) this.on(node.machine, () => this.#expect(action(node.client)));
     };
@@ -267,16 +260,14 @@ export class TaskWorld extends World {
     }
   }
 
-  /** @param {Node['client']} client @param {number | undefined} tick */
-  async #runByHand(client, tick) {
+  async #runByHand(client: Node['client'], tick: number | undefined) {
     const fate = this.ticks.of(tick ?? NaN);
     fate.requests++;
     const { ran } = await client.runTask(NAME, { tick });
     if (!ran) fate.requests--;
   }
 
-  /** @param {Node} node @param {Call} [call] */
-  async #work(node, call) {
+  async #work(node: Node, call?: Call) {
     const { name, machine, busy } = node;
     const { tick = NaN, attempt } = this.library.currentTask();
     const lock = this.library.currentLock();

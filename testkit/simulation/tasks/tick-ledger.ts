@@ -1,24 +1,31 @@
+import type { TaskRecord } from '../../../libs/redis-lock/src/client/tasks/data/task-record.js';
+import type { TaskSettings } from '../../../libs/redis-lock/src/client/tasks/data/task-settings.js';
 import { Violation } from '../ledger.ts';
+import type { ReportRerun } from '../recovery-rules.ts';
+import type { TaskPlan } from './plan.ts';
 
-/**
- * @typedef {import('../../../libs/redis-lock/src/client/tasks/data/task-record.js').TaskRecord} TaskRecord
- * @typedef {import('../../../libs/redis-lock/src/client/tasks/data/task-settings.js').TaskSettings} TaskSettings
- *
- * @typedef {object} Fate what became of a tick
- * @property {number} attempt the highest attempt that began with a valid lease
- * @property {Set<number>} returned the attempts whose work returned
- * @property {Map<number | 'hand', import('../recovery-rules.ts').ReportRerun>} finished the scheduled attempts whose
- *   work returned, and the latest run by hand if its work did
- * @property {number} requests how many runs the operator has asked for that have neither begun nor been refused
- * @property {string} [completed] the run that Redis has recorded as successful
- * @property {'missed' | 'exhausted' | 'abandoned' | 'failed' | 'paused'} [reported]
- * @property {'overlapped' | 'switched off'} [explained] why the tick didn't run, according to the record
- * @property {boolean} [isRecorded] whether Redis recorded the tick's start. With the default options, a tick runs even
- *   if that write fails
- * @property {boolean} [mayBeUnrecorded] whether a fault may have made that write fail
- * @property {boolean} [wasLeft] whether a node skipped the tick because another node had claimed it, with no run
- *   blocking it
- */
+/** What became of a tick. */
+interface Fate {
+  /** The highest attempt that began with a valid lease. */
+  attempt: number;
+  /** The attempts whose work returned. */
+  returned: Set<number>;
+  /** The scheduled attempts whose work returned, and the latest run by hand if its work did. */
+  finished: Map<number | 'hand', ReportRerun>;
+  /** How many runs the operator has asked for that have neither begun nor been refused. */
+  requests: number;
+  /** The run that Redis has recorded as successful. */
+  completed?: string;
+  reported?: 'missed' | 'exhausted' | 'abandoned' | 'failed' | 'paused';
+  /** Why the tick didn't run, according to the record. */
+  explained?: 'overlapped' | 'switched off';
+  /** Whether Redis recorded the tick's start. With the default options, a tick runs even if that write fails. */
+  isRecorded?: boolean;
+  /** Whether a fault may have made that write fail. */
+  mayBeUnrecorded?: boolean;
+  /** Whether a node skipped the tick because another node had claimed it, with no run blocking it. */
+  wasLeft?: boolean;
+}
 
 /** How far apart the clocks of two new nodes are at most, in ms. */
 export const SKEW_MS = 10_000;
@@ -27,30 +34,25 @@ export const SKEW_MS = 10_000;
 export class TickLedger {
   /** The first tick after the task's record was created. A new task doesn't catch up on earlier ticks. */
   first = Infinity;
-  /** @type {TaskRecord | undefined} */
-  record;
-  /** @type {TaskSettings['pauses']} */
-  pauses = [];
+  record: TaskRecord | undefined;
+  pauses: TaskSettings['pauses'] = [];
   /** When a node last saw that its job was stopped, by its clock. */
   seenOffAt = 0;
+  isDisturbed: (tick: number) => boolean;
+  task: TaskPlan;
+  found: (violation: Violation) => void;
   /** The latest stop that Redis has stored. */
   #stoppedAt = 0;
-  /** @type {Map<number, Fate>} */
-  #fates = new Map();
+  #fates = new Map<number, Fate>();
 
-  /**
-   * @param {import('./plan.ts').TaskPlan} task
-   * @param {(violation: Violation) => void} found
-   * @param {(tick: number) => boolean} isDisturbed whether a fault other than a clean shutdown has followed a tick
-   */
-  constructor(task, found, isDisturbed) {
+  /** @param isDisturbed whether a fault other than a clean shutdown has followed a tick */
+  constructor(task: TaskPlan, found: (violation: Violation) => void, isDisturbed: (tick: number) => boolean) {
     this.isDisturbed = isDisturbed;
     this.task = task;
     this.found = found;
   }
 
-  /** @param {number} tick */
-  of(tick) {
+  of(tick: number) {
     let fate = this.#fates.get(tick);
     if (!fate) this.#fates.set(tick, (fate = { attempt: 0, returned: new Set(), finished: new Map(), requests: 0 }));
     return fate;
@@ -61,8 +63,8 @@ export class TickLedger {
     return this.task.options.attempts === undefined;
   }
 
-  /** Called when Redis stores the settings. @param {TaskSettings} settings */
-  configured({ pauses, declared, stoppedAt = 0 }) {
+  /** Called when Redis stores the settings. */
+  configured({ pauses, declared, stoppedAt = 0 }: TaskSettings) {
     this.pauses = pauses;
     if (!this.isPlain) return;
     // Nodes that start together each declare a new task by their own clock. No tick is due until a job has started.
@@ -79,36 +81,33 @@ export class TickLedger {
     if (running) this.#explain(running.at, (declared?.nextTick ?? 0) - 1, 'overlapped');
   }
 
-  /** Called when a node finds its job stopped. The node doesn't know when the job stopped. @param {number} at */
-  switchedOff(at) {
+  /** Called when a node finds its job stopped. The node doesn't know when the job stopped. */
+  switchedOff(at: number) {
     this.#explain(0, at, 'switched off');
   }
 
   /**
    * Called when a live node reads that its job is stopped. If no tick has run since a stop was stored, the job counts as
    * stopped in between, also across a restart or an outage.
-   *
-   * @param {number} at
    */
-  foundOff(at) {
+  foundOff(at: number) {
     if (this.#stoppedAt > (this.record?.tick ?? 0)) this.switchedOff(at);
   }
 
-  /** @param {number} from @param {number} to @param {NonNullable<Fate['explained']>} why */
-  #explain(from, to, why) {
+  #explain(from: number, to: number, why: NonNullable<Fate['explained']>) {
     const { period } = this.task;
     for (let tick = Math.max(this.first, Math.ceil(from / period) * period); tick <= to; tick += period) {
       this.of(tick).explained ??= why;
     }
   }
 
-  /** Whether a pause covers a time. An open-ended pause also covers Infinity. @param {number} at */
-  isPaused(at) {
+  /** Whether a pause covers a time. An open-ended pause also covers Infinity. */
+  isPaused(at: number) {
     return this.pauses.some(({ since, until }) => since <= at && (until === undefined || at < until));
   }
 
-  /** Called when a run begins with a valid lease. @param {number} tick @param {number} attempt */
-  began(tick, attempt) {
+  /** Called when a run begins with a valid lease. */
+  began(tick: number, attempt: number) {
     const fate = this.of(tick);
     if (tick % this.task.period !== 0) this.broken('invented', tick, 'is not in the schedule');
     // With the default options, a late call runs even if its tick has been reported as missed.
@@ -123,21 +122,21 @@ export class TickLedger {
     fate.mayBeUnrecorded = this.isPlain && this.isDisturbed(tick);
   }
 
-  /** Called when a run by hand begins, which may repeat a tick or ignore a pause. @param {number} tick */
-  beganByHand(tick) {
+  /** Called when a run by hand begins, which may repeat a tick or ignore a pause. */
+  beganByHand(tick: number) {
     if (this.of(tick).requests-- <= 0)
       this.broken('invented', tick, 'runs by hand, although nobody has asked for that');
   }
 
-  /** Called when a node reports a run as abandoned. @param {number} tick @param {number | 'hand'} run */
-  abandoned(tick, run) {
+  /** Called when a node reports a run as abandoned. */
+  abandoned(tick: number, run: number | 'hand') {
     const fate = this.of(tick);
     if (this.isPlain) fate.reported ??= 'abandoned';
     fate.finished.get(run)?.('it is reported as abandoned');
   }
 
-  /** Called when Redis stores a record. @param {TaskRecord} record */
-  stored(record) {
+  /** Called when Redis stores a record. */
+  stored(record: TaskRecord) {
     const { period } = this.task;
     if (record.since && !this.record?.since) this.first = (Math.floor(record.since / period) + 1) * period;
     // Mark paused ticks as the record passes them: a resume from a node whose clock is behind can shorten the pause
@@ -164,12 +163,10 @@ export class TickLedger {
   /**
    * Called when a node reports ticks as missed.
    *
-   * @param {number} first
-   * @param {number} last
-   * @param {number} now by the node's clock
-   * @param {boolean} knowsPauses false if the pauses have changed so recently that the node may have read the old ones
+   * @param now by the node's clock
+   * @param knowsPauses false if the pauses have changed so recently that the node may have read the old ones
    */
-  missed(first, last, now, knowsPauses) {
+  missed(first: number, last: number, now: number, knowsPauses: boolean) {
     const { period, options } = this.task;
     if (now - last < Math.min(period, options.catchUp ?? 0)) {
       this.broken('catch-up', last, `is reported as missed after ${now - last} ms, when it could still run`);
@@ -187,15 +184,15 @@ export class TickLedger {
     }
   }
 
-  /** Called when a node gives up on a tick. @param {number} tick @param {number} attempt */
-  exhausted(tick, attempt) {
+  /** Called when a node gives up on a tick. */
+  exhausted(tick: number, attempt: number) {
     if (attempt < (this.task.options.attempts ?? 1))
       this.broken('attempts', tick, `is given up after attempt ${attempt}`);
     this.of(tick).reported = 'exhausted';
   }
 
-  /** The ticks up to a time, each with its result. @param {number} last */
-  results(last) {
+  /** The ticks up to a time, each with its result. */
+  results(last: number) {
     const results = [];
     for (let tick = this.first; tick <= last; tick += this.task.period) {
       const {
@@ -213,14 +210,12 @@ export class TickLedger {
     return results;
   }
 
-  /** @param {number} tick */
-  #ranUnrecorded(tick) {
+  #ranUnrecorded(tick: number) {
     const { mayBeUnrecorded, isRecorded } = this.of(tick);
     return mayBeUnrecorded && !isRecorded;
   }
 
-  /** @param {string} kind @param {number} tick @param {string} what */
-  broken(kind, tick, what) {
+  broken(kind: string, tick: number, what: string) {
     this.found(new Violation(kind, `tick ${tick} ${what}`));
   }
 }

@@ -5,16 +5,30 @@ export class Machine {
   stoppedUntil = 0;
   /** How long the monotonic clock has been suspended in total, in ms. */
   sleptMs = 0;
+  name: string;
+  rate;
+  startedMs;
+  wallMs;
+  lateMs;
 
-  /**
-   * @param {string} name
-   * @param {object} [clocks]
-   * @param {number} [clocks.rate] how many ms the clocks advance per true ms
-   * @param {number} [clocks.startedMs] what its monotonic clock shows at the beginning
-   * @param {number} [clocks.wallMs] what its wall clock shows at the beginning
-   * @param {number} [clocks.lateMs] how late timers fire
-   */
-  constructor(name, { rate = 1, startedMs = 0, wallMs = 0, lateMs = 0 } = {}) {
+  constructor(
+    name: string,
+    {
+      rate = 1,
+      startedMs = 0,
+      wallMs = 0,
+      lateMs = 0,
+    }: {
+      /** How many ms the clocks advance per true ms. */
+      rate?: number;
+      /** What its monotonic clock shows at the beginning. */
+      startedMs?: number;
+      /** What its wall clock shows at the beginning. */
+      wallMs?: number;
+      /** How late timers fire. */
+      lateMs?: number;
+    } = {},
+  ) {
     this.name = name;
     this.rate = rate;
     this.startedMs = startedMs;
@@ -22,30 +36,23 @@ export class Machine {
     this.lateMs = lateMs;
   }
 
-  /** @param {number} time */
-  monotonicAt(time) {
+  monotonicAt(time: number) {
     return this.startedMs + time * this.rate;
   }
 
-  /** @param {number} time */
-  wallAt(time) {
+  wallAt(time: number) {
     return this.wallMs + time * this.rate;
   }
 
-  /**
-   * Suspends the machine and its monotonic clock, as Linux does in a virtual machine.
-   *
-   * @param {number} now
-   * @param {number} ms
-   */
-  suspend(now, ms) {
+  /** Suspends the machine and its monotonic clock, as Linux does in a virtual machine. */
+  suspend(now: number, ms: number) {
     this.stoppedUntil = now + ms;
     this.sleptMs += ms;
     this.startedMs -= ms * this.rate;
   }
 
-  /** Converts a reading of the monotonic clock to true time. @param {number} monotonic */
-  timeOf(monotonic) {
+  /** Converts a reading of the monotonic clock to true time. */
+  timeOf(monotonic: number) {
     return (monotonic - this.startedMs) / this.rate;
   }
 }

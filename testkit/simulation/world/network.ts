@@ -1,12 +1,15 @@
 import { isRefusal } from '../redis/refusals.ts';
-import { PHASE } from './scheduler.ts';
+import type { Arg, RedisServer } from '../redis/server.ts';
+import type { Trace } from '../trace.ts';
+import type { Machine } from './machine.ts';
+import { PHASE, type Scheduler } from './scheduler.ts';
 
-/**
- * @typedef {import('./scheduler.ts').Scheduler} Scheduler
- * @typedef {import('./machine.ts').Machine} Machine
- * @typedef {import('../redis/server.ts').RedisServer} RedisServer
- * @typedef {{ name: string, args: readonly unknown[], sentAt: number }} Command `sentAt` is in ms of true time
- */
+/** `sentAt` is in ms of true time. */
+export interface Command {
+  name: string;
+  args: readonly unknown[];
+  sentAt: number;
+}
 
 /** How long a message takes if nothing holds it up, in ms. */
 const TRIP_MS = { min: 0.05, max: 0.4 };
@@ -19,8 +22,7 @@ const NOTICES_MS = 20;
 
 /** The simulated network. As in TCP, messages keep their order within a connection, but not across connections. */
 export class Network {
-  /** @type {Set<Line>} */
-  lines = new Set();
+  lines = new Set<Line>();
   /** The fraction of messages that are delayed, and the longest delay in ms. */
   slow = { share: 0, ms: 0 };
   /** The fraction of published messages that are delayed by seconds, along with the messages behind them. */
@@ -30,59 +32,42 @@ export class Network {
   /**
    * For each server: when an aimed fault ends, a message was last lost, or a broken connection is next retried, in ms
    * of true time.
-   *
-   * @type {Map<RedisServer, number>}
    */
-  troubledUntil = new Map();
+  troubledUntil = new Map<RedisServer, number>();
   /** The latency added to every round trip, in ms. */
   latencyMs = 0;
-  /** The delay added each way between a client and a server, in ms. @type {Map<Machine, Map<RedisServer, number>>} */
-  delays = new Map();
-  /** @type {Set<(line: Line, to: Machine) => boolean>} */
-  #partitions = new Set();
-  /**
-   * The messages that wait for a partition to end, in order.
-   *
-   * @type {{ line: Line, to: Machine, arrived: () => void }[]}
-   */
-  #held = [];
+  /** The delay added each way between a client and a server, in ms. */
+  delays = new Map<Machine, Map<RedisServer, number>>();
+  #partitions = new Set<(line: Line, to: Machine) => boolean>();
+  /** The messages that wait for a partition to end, in order. */
+  #held: { line: Line; to: Machine; arrived: () => void }[] = [];
 
-  /** @type {import('../trace.ts').Trace | undefined} */
-  trace;
-  /** Called with each reply that reaches a client. @type {((line: Line, reply: unknown) => void) | undefined} */
-  onReply;
-  /** Called with each published message that is lost. @type {((server: RedisServer, message: string) => void) | undefined} */
-  onLost;
-  /**
-   * Called just before a command is sent, before it runs, and before its reply is read.
-   *
-   * @type {((step: 'command' | 'run' | 'reply', line: Line, command: Command) => void) | undefined}
-   */
-  onStep;
+  trace: Trace | undefined;
+  /** Called with each reply that reaches a client. */
+  onReply: ((line: Line, reply: unknown) => void) | undefined;
+  /** Called with each published message that is lost. */
+  onLost: ((server: RedisServer, message: string) => void) | undefined;
+  /** Called just before a command is sent, before it runs, and before its reply is read. */
+  onStep: ((step: 'command' | 'run' | 'reply', line: Line, command: Command) => void) | undefined;
+  scheduler: Scheduler;
+  random: () => number;
 
-  /** @param {Scheduler} scheduler @param {() => number} random */
-  constructor(scheduler, random) {
+  constructor(scheduler: Scheduler, random: () => number) {
     this.scheduler = scheduler;
     this.random = random;
   }
 
-  /** @param {RedisServer} server @param {number} ms how long from now */
-  trouble(server, ms) {
+  /** @param ms how long from now */
+  trouble(server: RedisServer, ms: number) {
     this.troubledUntil.set(server, Math.max(this.troubledUntil.get(server) ?? 0, this.scheduler.now + ms));
   }
 
-  /** @param {Machine} machine @param {RedisServer} server */
-  connect(machine, server) {
+  connect(machine: Machine, server: RedisServer) {
     return new Line(this, machine, server);
   }
 
-  /**
-   * The arrival time of a message sent now. It never overtakes an earlier message.
-   *
-   * @param {Line} line
-   * @param {number} before
-   */
-  arrival({ machine, server }, before) {
+  /** The arrival time of a message sent now. It never overtakes an earlier message. */
+  arrival({ machine, server }: Line, before: number) {
     const { random, slow } = this;
     let ms = this.latencyMs / 2 + TRIP_MS.min + random() * (TRIP_MS.max - TRIP_MS.min);
     ms += this.delays.get(machine)?.get(server) ?? 0;
@@ -93,10 +78,8 @@ export class Network {
   /**
    * Blocks the matching connections, including new ones, without notifying either end. Returns a function that ends the
    * partition. All blocked messages then arrive, because TCP retransmits them.
-   *
-   * @param {(line: Line, to: Machine) => boolean} separates
    */
-  partition(separates) {
+  partition(separates: (line: Line, to: Machine) => boolean) {
     this.#partitions.add(separates);
     return () => {
       this.#partitions.delete(separates);
@@ -104,8 +87,7 @@ export class Network {
     };
   }
 
-  /** @param {Line} line @param {Machine} to @param {number} at @param {() => void} arrived */
-  deliver(line, to, at, arrived) {
+  deliver(line: Line, to: Machine, at: number, arrived: () => void) {
     this.scheduler.schedule(to, PHASE.arrival, at, () => {
       for (const separates of this.#partitions)
         if (separates(line, to)) return void this.#held.push({ line, to, arrived });
@@ -121,18 +103,19 @@ export class Line {
   heldUntil = 0;
   /** Published messages are lost before this, in ms of true time. */
   deafUntil = 0;
-  /** @type {() => void} */
-  whenBroken = () => undefined;
-  /** @type {(channel: string, message: string) => void} */
-  hear = () => undefined;
+  whenBroken: () => void = () => undefined;
+  hear: (channel: string, message: string) => void = () => undefined;
   /** The longest round trip in which the client has read the server's clock here, in ms. */
   clockLagMs = 0;
+  network: Network;
+  machine: Machine;
+  server: RedisServer;
   /** When the last message in each direction arrives. */
   #up = 0;
   #down = 0;
   /** Represents this connection in the server's subscriptions. */
   #subscriber = {
-    hear: (/** @type {string} */ channel, /** @type {string} */ message) => {
+    hear: (channel: string, message: string) => {
       const { random, lateGrants, scheduler } = this.network;
       if (scheduler.now < this.deafUntil) return this.network.onLost?.(this.server, message);
       if (lateGrants > 0 && random() < lateGrants) {
@@ -143,15 +126,13 @@ export class Line {
     },
   };
 
-  /** @param {Network} network @param {Machine} machine @param {RedisServer} server */
-  constructor(network, machine, server) {
+  constructor(network: Network, machine: Machine, server: RedisServer) {
     this.network = network;
     this.machine = machine;
     this.server = server;
   }
 
-  /** @param {(isOpen: boolean) => void} answered */
-  open(answered) {
+  open(answered: (isOpen: boolean) => void) {
     const { server, network } = this;
     this.isOpen = true;
     network.lines.add(this);
@@ -161,12 +142,7 @@ export class Line {
     });
   }
 
-  /**
-   * @param {string} name
-   * @param {readonly import('../redis/server.ts').Arg[]} args
-   * @param {(answer: unknown) => void} answered
-   */
-  ask(name, args, answered) {
+  ask(name: string, args: readonly Arg[], answered: (answer: unknown) => void) {
     const wasOpen = this.isOpen;
     const sentAt = this.network.scheduler.now;
     const command = { name, args, sentAt };
@@ -178,8 +154,7 @@ export class Line {
       // A server that is down doesn't reply. Its clients see their connections break instead.
       if (!server.isUp) return;
       this.network.onStep?.('run', this, command);
-      /** @type {unknown} */
-      let answer;
+      let answer: unknown;
       try {
         answer = server.run(name, args, this.network.scheduler.now, this.#subscriber);
       } catch (error) {
@@ -200,8 +175,12 @@ export class Line {
     });
   }
 
-  /** Delays what the server sends from now on, while commands still run. @param {number} until in ms of true time */
-  holdReplies(until) {
+  /**
+   * Delays what the server sends from now on, while commands still run.
+   *
+   * @param until in ms of true time
+   */
+  holdReplies(until: number) {
     this.#down = Math.max(this.#down, until);
   }
 
@@ -223,8 +202,12 @@ export class Line {
     scheduler.schedule(this.machine, PHASE.arrival, scheduler.now, () => this.whenBroken());
   }
 
-  /** Drops the connection of a dead process. @param {boolean} isNoticed whether the server notices */
-  die(isNoticed) {
+  /**
+   * Drops the connection of a dead process.
+   *
+   * @param isNoticed whether the server notices
+   */
+  die(isNoticed: boolean) {
     this.isOpen = false;
     this.network.lines.delete(this);
     if (isNoticed) this.#noticed();
@@ -236,15 +219,13 @@ export class Line {
     this.network.deliver(this, this.server.machine, at, () => this.server.forget(this.#subscriber));
   }
 
-  /** @param {() => void} arrived */
-  #toServer(arrived) {
+  #toServer(arrived: () => void) {
     const { network } = this;
     this.#up = network.arrival(this, Math.max(this.#up, this.heldUntil));
     network.deliver(this, this.server.machine, this.#up, arrived);
   }
 
-  /** @param {() => void} arrived */
-  #toClient(arrived) {
+  #toClient(arrived: () => void) {
     const { network } = this;
     this.#down = network.arrival(this, Math.max(this.#down, this.heldUntil));
     network.deliver(this, this.machine, this.#down, () => {

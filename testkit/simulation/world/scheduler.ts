@@ -7,16 +7,20 @@ export const PHASE = { timer: 0, arrival: 1, immediate: 2 };
 export class ScheduledEvent {
   isOver = false;
   keepsAlive = true;
+  scheduler: Scheduler;
+  machine: Machine;
+  phase: number;
+  at: number;
+  order;
+  callback: () => void;
+  ms: number;
+  sleptMs;
 
   /**
-   * @param {Scheduler} scheduler
-   * @param {Machine} machine
-   * @param {number} phase
-   * @param {number} at in ms of true time
-   * @param {() => void} callback
-   * @param {number} ms the delay, if the event is a timer
+   * @param at in ms of true time
+   * @param ms the delay, if the event is a timer
    */
-  constructor(scheduler, machine, phase, at, callback, ms) {
+  constructor(scheduler: Scheduler, machine: Machine, phase: number, at: number, callback: () => void, ms: number) {
     this.scheduler = scheduler;
     this.machine = machine;
     this.phase = phase;
@@ -75,20 +79,16 @@ export class Scheduler {
   /** The machine on which code is running. */
   machine = new Machine('nobody');
   happened = 0;
-  /** @type {(error: unknown) => void} */
-  failed = (error) => {
+  failed: (error: unknown) => void = (error) => {
     throw error;
   };
-  /** @type {ScheduledEvent[]} */
-  #heap = [];
-  /** The time that each event was due when it entered the heap. @type {number[]} */
-  #times = [];
+  #heap: ScheduledEvent[] = [];
+  /** The time that each event was due when it entered the heap. */
+  #times: number[] = [];
   #order = 0;
   #goal = 0;
-  /** @type {() => boolean} */
-  #isDone = () => false;
-  /** @type {() => void} */
-  #finish = () => undefined;
+  #isDone: () => boolean = () => false;
+  #finish: () => void = () => undefined;
   #next = () => process.nextTick(this.#step);
 
   /** Discards all pending events and resets the time. */
@@ -98,45 +98,26 @@ export class Scheduler {
     this.#times = [];
   }
 
-  /**
-   * @param {Machine} machine
-   * @param {number} phase
-   * @param {number} at
-   * @param {() => void} callback
-   * @param {number} [ms]
-   */
-  schedule(machine, phase, at, callback, ms = 0) {
+  schedule(machine: Machine, phase: number, at: number, callback: () => void, ms = 0) {
     const event = new ScheduledEvent(this, machine, phase, at, callback, ms);
     this.add(event);
     return event;
   }
 
-  /**
-   * When a machine's timer fires. Node counts whole ms, so a timer can fire up to 1 ms early.
-   *
-   * @param {Machine} machine
-   * @param {number} ms
-   */
-  dueIn(machine, ms) {
+  /** When a machine's timer fires. Node counts whole ms, so a timer can fire up to 1 ms early. */
+  dueIn(machine: Machine, ms: number) {
     const length = ms >= 1 && ms <= 2 ** 31 - 1 ? Math.trunc(ms) : 1;
     return Math.max(this.now, machine.timeOf(Math.floor(machine.monotonicAt(this.now)) + length) + machine.lateMs);
   }
 
-  /**
-   * Runs events until the time `goal`, or until `isDone` returns true.
-   *
-   * @param {number} goal
-   * @param {() => boolean} [isDone]
-   */
-  run(goal, isDone = () => false) {
+  /** Runs events until the time `goal`, or until `isDone` returns true. */
+  run(goal: number, isDone: () => boolean = () => false) {
     this.#goal = goal;
     this.#isDone = isDone;
-    return /** @type {Promise<void>} */ (
-      new Promise((resolve) => {
-        this.#finish = resolve;
-        this.#next();
-      })
-    );
+    return new Promise((resolve) => {
+      this.#finish = resolve;
+      this.#next();
+    }) as Promise<void>;
   }
 
   /** The pending events of live machines. */
@@ -144,8 +125,8 @@ export class Scheduler {
     return this.#heap.filter(({ isOver, machine }) => !isOver && machine.isAlive);
   }
 
-  /** Runs code with `machine` as the current machine. @template T @param {Machine} machine @param {() => T} code */
-  as(machine, code) {
+  /** Runs code with `machine` as the current machine. */
+  as<T>(machine: Machine, code: () => T) {
     const before = this.machine;
     this.machine = machine;
     try {
@@ -171,8 +152,7 @@ export class Scheduler {
     queueMicrotask(this.#next);
   };
 
-  /** @param {ScheduledEvent} event */
-  #happen(event) {
+  #happen(event: ScheduledEvent) {
     this.happened++;
     this.machine = event.machine;
     try {
@@ -207,15 +187,14 @@ export class Scheduler {
     }
   }
 
-  /** @param {ScheduledEvent} event */
-  add(event) {
+  add(event: ScheduledEvent) {
     event.order = ++this.#order;
     const [heap, times] = [this.#heap, this.#times];
     const { at } = event;
     let index = heap.length;
     while (index > 0) {
       const parent = (index - 1) >> 1;
-      const above = /** @type {ScheduledEvent} */ (heap[parent]);
+      const above = heap[parent] as ScheduledEvent;
       if (!isBefore(at, event, times[parent] ?? 0, above)) break;
       heap[index] = above;
       times[index] = times[parent] ?? 0;
@@ -227,7 +206,7 @@ export class Scheduler {
 
   #removeFirst() {
     const [heap, times] = [this.#heap, this.#times];
-    const last = /** @type {ScheduledEvent} */ (heap.pop());
+    const last = heap.pop() as ScheduledEvent;
     const lastAt = times.pop() ?? 0;
     const size = heap.length;
     if (size === 0) return;
@@ -236,15 +215,10 @@ export class Scheduler {
       const other = child + 1;
       if (
         other < size &&
-        isBefore(
-          times[other] ?? 0,
-          /** @type {ScheduledEvent} */ (heap[other]),
-          times[child] ?? 0,
-          /** @type {ScheduledEvent} */ (heap[child]),
-        )
+        isBefore(times[other] ?? 0, heap[other] as ScheduledEvent, times[child] ?? 0, heap[child] as ScheduledEvent)
       )
         child = other;
-      const below = /** @type {ScheduledEvent} */ (heap[child]);
+      const below = heap[child] as ScheduledEvent;
       if (!isBefore(times[child] ?? 0, below, lastAt, last)) break;
       heap[index] = below;
       times[index] = times[child] ?? 0;
@@ -255,8 +229,7 @@ export class Scheduler {
   }
 }
 
-/** @param {number} at @param {ScheduledEvent} one @param {number} otherAt @param {ScheduledEvent} other */
-function isBefore(at, one, otherAt, other) {
+function isBefore(at: number, one: ScheduledEvent, otherAt: number, other: ScheduledEvent) {
   if (at !== otherAt) return at < otherAt;
   return one.phase === other.phase ? one.order < other.order : one.phase < other.phase;
 }

@@ -1,3 +1,4 @@
+import type { LockClient } from 'nestjs-redis-lock';
 import { randomOf } from '../../campaign/plan.ts';
 import { SimulatedRedis } from '../redis/connection.ts';
 import { RedisServer } from '../redis/server.ts';
@@ -5,7 +6,9 @@ import { Caller } from '../callers.ts';
 import { FreeKeyRule } from '../free-key-rule.ts';
 import { FENCE } from '../key-state.ts';
 import { describe, Ledger, Violation } from '../ledger.ts';
+import type { Library } from '../library.ts';
 import { Payments } from '../payments.ts';
+import type { Plan } from '../plan.ts';
 import { RecoveryRules } from '../recovery-rules.ts';
 import { Trace } from '../trace.ts';
 import { install } from './install.ts';
@@ -13,18 +16,16 @@ import { Machine } from './machine.ts';
 import { Network } from './network.ts';
 import { PHASE, Scheduler } from './scheduler.ts';
 
-/**
- * @typedef {import('../library.ts').Library} Library
- * @typedef {import('../plan.ts').Plan} Plan
- * @typedef {import('nestjs-redis-lock').LockClient} LockClient
- *
- * @typedef {object} Node a process with its client; nodes that share a memory store run on one machine
- * @property {string} name
- * @property {Machine} machine
- * @property {LockClient} client
- * @property {Set<string>} busy the names of its active callers and runs
- * @property {AbortController} [waits] aborts the calls of its batches that still wait
- */
+/** A process with its client; nodes that share a memory store run on one machine. */
+export interface Node {
+  name: string;
+  machine: Machine;
+  client: LockClient;
+  /** The names of its active callers and runs. */
+  busy: Set<string>;
+  /** Aborts the calls of its batches that still wait. */
+  waits?: AbortController;
+}
 
 /** The approximate start time of all wall clocks. */
 export const EPOCH_MS = Date.UTC(2026, 0, 1);
@@ -38,10 +39,8 @@ const SERVERS = { single: 1, redlock: 5, memory: 0 };
 /** One run: the servers, the clients and everything between them. */
 export class World {
   scheduler = new Scheduler();
-  /** @type {Node[]} */
-  nodes = [];
-  /** @type {Violation[]} */
-  violations = [];
+  nodes: Node[] = [];
+  violations: Violation[] = [];
   /** A hash of the run's history. */
   digest = 0x811c9dc5;
   isOver = false;
@@ -55,18 +54,28 @@ export class World {
   /** No caller is interrupted before this, in ms of true time. */
   interruptedUntil = 0;
   payments = new Payments();
-  /** Processes that are shutting down. @type {Node[]} */
-  leaving = [];
+  /** Processes that are shutting down. */
+  leaving: Node[] = [];
   /** The machine that injects faults. */
   environment = new Machine('environment');
+  library: Library;
+  plan: Plan;
+  /** The log of the run, if one was requested. */
+  trace;
+  random;
+  network: Network;
+  ledger: Ledger;
+  uninstall;
+  servers;
+  /** The machine of all clients that share a memory store. */
+  home;
+  store;
   #machines = 0;
   #guests = 0;
 
-  /** @param {Library} library @param {Plan} plan @param {boolean} [records] */
-  constructor(library, plan, records = false) {
+  constructor(library: Library, plan: Plan, records = false) {
     this.library = library;
     this.plan = plan;
-    /** The log of the run, if one was requested. */
     this.trace = records ? new Trace(this.scheduler, library.scripts) : undefined;
     this.random = randomOf(plan.seed ^ 0x5eed);
     this.network = new Network(this.scheduler, this.random);
@@ -81,7 +90,6 @@ export class World {
       { length: plan.servers ?? SERVERS[plan.topology] },
       (_, index) => new RedisServer(this.newMachine(`server ${index + 1}`)),
     );
-    /** The machine of all clients that share a memory store. */
     this.home = plan.topology === 'memory' ? this.newMachine('the process') : undefined;
     this.store = this.home && this.scheduler.as(this.home, () => new library.MemoryLockStore());
     for (const { machine, data } of this.servers) {
@@ -89,8 +97,7 @@ export class World {
     }
   }
 
-  /** @param {string} name */
-  newMachine(name) {
+  newMachine(name: string) {
     const { random } = this;
     const off = () => this.plan.clockError * (2 * random() - 1);
     return new Machine(name, {
@@ -107,36 +114,30 @@ export class World {
     const name = `client ${++this.#machines}`;
     const machine = this.home ?? this.newMachine(name);
     this.on(machine, () => {
-      const node = { name, machine, client: this.connect(name), busy: new Set() };
+      const node: Node = { name, machine, client: this.connect(name), busy: new Set() };
       this.nodes.push(node);
       this.freeKeys.watch(node);
       this.begin(node);
     });
   }
 
-  /** Starts a process's work, once its client exists. @param {Node} node */
-  begin(node) {
+  /** Starts a process's work, once its client exists. */
+  begin(node: Node) {
     for (let number = 1; number <= this.plan.callers; number++) {
       void new Caller(this, node, `${node.name}, caller ${number}`).live();
     }
   }
 
-  /**
-   * Schedules code, including its async continuations, on a machine.
-   *
-   * @param {Machine} machine
-   * @param {() => void} code
-   */
-  on(machine, code) {
+  /** Schedules code, including its async continuations, on a machine. */
+  on(machine: Machine, code: () => void) {
     this.scheduler.schedule(machine, PHASE.arrival, this.scheduler.now, code);
   }
 
-  /** @param {string} name */
-  connect(name) {
+  connect(name: string) {
     const options = {
       shutdown: { drain: 2_000 },
       logger: {
-        warn: (/** @type {string} */ message) => {
+        warn: (message: string) => {
           this.recovery.logged(message);
           this.trace?.add(`${name} logs: ${message}`);
         },
@@ -154,26 +155,19 @@ export class World {
     });
   }
 
-  /** A stand-in for an ioredis client, for each server. @returns {any[]} */
-  connections() {
+  /** A stand-in for an ioredis client, for each server. */
+  connections(): any[] {
     return this.servers.map(
-      (_, index) => new SimulatedRedis(this.network, () => /** @type {RedisServer} */ (this.servers[index]), {}),
+      (_, index) => new SimulatedRedis(this.network, () => this.servers[index] as RedisServer, {}),
     );
   }
 
-  /** @param {Node} node */
-  closeNode(node) {
+  closeNode(node: Node) {
     return node.client.close();
   }
 
-  /**
-   * Runs an action as a guest caller in another process.
-   *
-   * @param {Node} node
-   * @param {string} name
-   * @param {(guest: Caller) => Promise<void>} act
-   */
-  visit(node, name, act) {
+  /** Runs an action as a guest caller in another process. */
+  visit(node: Node, name: string, act: (guest: Caller) => Promise<void>) {
     const { scheduler } = this;
     const guest = new Caller(this, node, `${name} (${++this.#guests})`);
     node.busy.add(guest.name);
@@ -181,12 +175,8 @@ export class World {
     scheduler.schedule(node.machine, PHASE.arrival, scheduler.now + this.random(), begin);
   }
 
-  /**
-   * Tells the checks that the server may have lost the locks and results that it has stored so far.
-   *
-   * @param {RedisServer} server
-   */
-  allowLoss(server) {
+  /** Tells the checks that the server may have lost the locks and results that it has stored so far. */
+  allowLoss(server: RedisServer) {
     server.tick(this.scheduler.now);
     const { data } = server;
     // Each token also reserves a few numbers after it.
@@ -200,29 +190,22 @@ export class World {
     return this.scheduler.machine;
   }
 
-  /** @param {number} ms @returns {Promise<void>} */
-  sleep(ms) {
+  sleep(ms: number): Promise<void> {
     const { scheduler } = this;
     return new Promise((resolve) => {
       scheduler.schedule(scheduler.machine, PHASE.timer, scheduler.dueIn(scheduler.machine, ms), resolve, ms);
     });
   }
 
-  /**
-   * Adds an event to the history's digest, and to the trace if there is one.
-   *
-   * @param {number} what
-   * @param {() => string} line
-   */
-  note(what, line) {
+  /** Adds an event to the history's digest, and to the trace if there is one. */
+  note(what: number, line: () => string) {
     const { now } = this.scheduler;
     this.digest = Math.imul(this.digest ^ Math.floor(now * 1_000), 0x01000193);
     this.digest = Math.imul(this.digest ^ (what % 2 ** 32), 0x01000193) >>> 0;
     this.trace?.add(line());
   }
 
-  /** @param {Violation} violation */
-  violated(violation) {
+  violated(violation: Violation) {
     this.violations.push(violation);
     this.trace?.add(`BROKEN: ${violation.message}`);
   }
