@@ -18,7 +18,8 @@ export function activateInterceptors(): void {
 /** Replaces a method, once. It keeps its name, length and properties, and a test's mock stays what it is. */
 export function intercept<Self>(owner: object, name: string, interceptor: Interceptor<Self>): void {
   const original: unknown = Reflect.get(owner, name);
-  if (typeof original === 'function' && !('mock' in original)) interceptEvenMock(owner, name, interceptor);
+  if (typeof original === 'function' && !intercepted.has(original as Method) && !('mock' in original))
+    interceptEvenMock(owner, name, interceptor);
 }
 
 /** Like {@link intercept}, for an object that won't outlive a test's spy on its class. */
@@ -42,4 +43,11 @@ class Handler<Self> {
   get apply(): Interceptor<Self> | undefined {
     return isActive ? this.interceptor : undefined;
   }
+}
+
+/** The object in a value's chain of prototypes that has a member itself, or else the value. */
+export function ownerOf(value: object, name: string): object {
+  for (let each: object | null = value; each; each = Reflect.getPrototypeOf(each))
+    if (Object.hasOwn(each, name)) return each;
+  return value;
 }

@@ -4,7 +4,7 @@ import { announcedTransaction, callerTransactions, enterTransaction, runInTransa
 import { Attempts, beginWork, runTransaction, withSteps, type CallbackSteps } from '../holding/run-transaction.js';
 import { Transaction, type Database } from '../holding/transaction.js';
 import { ByHandTransaction } from './by-hand-transaction.js';
-import { intercept, type Interceptor, type Method } from './intercept.js';
+import { intercept, ownerOf, type Interceptor, type Method } from './intercept.js';
 import { OrmTransaction, type OrmTransactions } from './orm-transaction.js';
 import { TraceLink } from './trace-link.js';
 
@@ -53,9 +53,9 @@ export class OrmFollower {
 
   follow(transaction: Transaction, tx: unknown, self: object, args: readonly unknown[], parent?: OrmTransaction): void {
     const { orm } = this;
-    const followed = new OrmTransaction(transaction, { orm, tx, self, args }, parent);
+    const followed = new OrmTransaction(transaction, orm, { tx, self, args }, parent);
     if (tx !== Object(tx)) return;
-    if (orm.nestsOn) intercept(tx as object, orm.nestsOn, this.withCallback);
+    if (orm.nestsOn) intercept(ownerOf(tx as object, orm.nestsOn), orm.nestsOn, this.withCallback);
     orm.follow?.(tx as never, followed, self as never);
   }
 }

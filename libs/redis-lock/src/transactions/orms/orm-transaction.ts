@@ -22,7 +22,6 @@ export interface OrmTransactions<Self = never, Tx = never> {
 
 /** The call of an ORM that has begun a transaction or savepoint. */
 export interface Beginning {
-  readonly orm: OrmTransactions;
   readonly tx: unknown;
   readonly self: object;
   readonly args: readonly unknown[];
@@ -51,12 +50,14 @@ export class OrmTransaction implements OrmFacts {
   /** @param parent the one in which it's a savepoint. */
   constructor(
     readonly transaction: Transaction,
-    readonly beginning: Beginning,
+    private readonly orm: OrmTransactions,
+    public beginning: Beginning | undefined,
     readonly parent?: OrmTransaction,
   ) {
     if (!this.isSavepoint) transaction.orm = this;
     // A test's fake may pass no `tx`.
-    if (beginning.tx === Object(beginning.tx)) this.addTx(beginning.tx as object);
+    const tx = beginning?.tx;
+    if (tx === Object(tx)) this.addTx(tx as object);
   }
 
   /** The last one for which an object has stood. */
@@ -78,14 +79,14 @@ export class OrmTransaction implements OrmFacts {
   }
 
   get defersWrites(): boolean {
-    return this.beginning.orm.defersWrites === true;
+    return this.orm.defersWrites === true;
   }
 
   get mysql(): MysqlTransaction | undefined {
     if (this.parent || this.transaction.mayBeSavepoint) return this.parent?.mysql;
-    const { orm, tx, self, args } = this.beginning;
+    const { tx, self, args } = this.beginning ?? {};
     try {
-      return orm.mysql?.(tx as never, self as never, args as never);
+      return this.orm.mysql?.(tx as never, self as never, args as never);
     } catch {
       // It's a test's fake, or an unknown version of the ORM.
       return undefined;
@@ -121,6 +122,11 @@ export class OrmTransaction implements OrmFacts {
   /** An app that doesn't await its commit relies on that being sent before whatever it calls next. */
   inOrder(send: () => unknown): unknown {
     return this.verifying ? this.verifying.then(send, send) : send();
+  }
+
+  /** V8 frees an entry of a `WeakMap` only in a full garbage collection if its value refers to its key. */
+  onSettled(): void {
+    this.beginning = undefined;
   }
 
   onCommitted(): void {
