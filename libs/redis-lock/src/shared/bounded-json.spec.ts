@@ -30,3 +30,9 @@ test('does not turn a Buffer beyond the limit into an array', () => {
   for (const value of [file, [file], { a: { file } }]) expect(boundedJson(value, 1_000, ignore)).toBe(TOO_LARGE);
   expect(toJSON).not.toHaveBeenCalled();
 });
+
+test('counts nothing for the fields that JSON leaves out', () => {
+  const row = { unset: undefined, hidden: { toJSON: () => undefined }, method: ignore };
+  const json = JSON.stringify(Array(100).fill({}));
+  expect(boundedJson(Array(100).fill(row), json.length, ignore)).toBe(json);
+});
