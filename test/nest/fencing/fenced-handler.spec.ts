@@ -101,7 +101,8 @@ describeWithRedis('Fencing a request', () => {
       await client.run('report', async (lock) => client.fence('report', lock));
       await expect(client.fence('report', 9)).rejects.toMatchObject({ code: 'LOCK_FENCED' });
       await expect(client.fence('report', 0)).rejects.toMatchObject({ code: 'LOCK_ARGUMENT' });
-      await expect(client.fence('report', 1, { keep: 0 })).rejects.toMatchObject({ code: 'LOCK_ARGUMENT' });
+      for (const keep of [0, 3_600])
+        await expect(client.fence('report', 1, { keep })).rejects.toMatchObject({ code: 'LOCK_ARGUMENT' });
     }
     const nodes = ['redis://localhost:1', 'redis://localhost:2', 'redis://localhost:3'];
     const over = fixture.client({ connection: undefined, nodes });

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { CLIENT_OPTIONS, DEFAULTS, LOCK_OPTIONS } from '../client/options/option-table.js';
-import { assertNotSeconds, warnIfMeantAsSeconds } from './duration-unit-warning.js';
+import { assertNotSeconds, checkKeepUnit, warnIfMeantAsSeconds } from './duration-unit-warning.js';
 import { lockSubject } from './invalid-option.js';
 import { Warnings } from './warnings.js';
 
@@ -54,6 +54,28 @@ test.each([1_500, 5e3, 9e4, 36e5, 864e5, 2592e6, 2 ** 31 - 1, '2592000s'])(
     expect(() => assertNotSeconds('keep', keep, 'pay')).not.toThrow();
   },
 );
+
+function isRefusedInCall(keep: unknown): boolean {
+  try {
+    checkKeepUnit(new Warnings({ warn: () => undefined }), keep, lockSubject('pay'));
+    return false;
+  } catch (error) {
+    return (error as Error).message.includes('needs its unit');
+  }
+}
+
+test.each([60, 300, 900, 3_600, '3600', 43_200, 86_400, 604_800, 1_296_000, 2_592_000, 31_536_000])(
+  "a call's keep: %p needs its unit",
+  (keep) => {
+    expect(isRefusedInCall(keep)).toBe(true);
+  },
+);
+
+test("a call's keep that is computed is refused for only 14 of the milliseconds in a minute", () => {
+  const refused = Array.from({ length: 60_001 }, (_, ms) => ms).filter(isRefusedInCall);
+  expect(refused).toEqual([60, 120, 300, 600, 900, 1_200, 1_800, 3_600, 7_200, 10_800, 14_400, 21_600, 28_800, 43_200]);
+  expect([36e5, 864e5, '3600ms', '3600s', undefined].filter(isRefusedInCall)).toEqual([]);
+});
 
 test('a Temporal.Duration has its unit', () => {
   const keep = Temporal.Duration.from({ milliseconds: 60 });

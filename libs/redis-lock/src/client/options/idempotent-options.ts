@@ -9,6 +9,7 @@ import { throwInvalidOption, assertOptionsObject, type Subject } from '../../sha
 export interface IdempotentOptions extends AccessOptions {
   /**
    * How long the result stays stored. Make it longer than the other side keeps retrying. At most 100 years.
+   * Write its unit: a number that looks like seconds, such as 3600, is refused.
    * @default '24h'
    */
   keep?: Duration;
