@@ -41,11 +41,6 @@ const ANY = new RegExp(['<<|<[^>]*>', ...Object.values(SYNTAXES).flat()].join('|
  * unchanged.
  */
 export function toTemplateSyntax(template: string, resolve: ResolvePath): string {
-  const matches = [...template.matchAll(ANY)].map(([text]) => text);
-  const own = matches
-    .filter((text) => /^<[^<]/.test(text))
-    .map((text) => text.slice(1).replace(/[?:>].*/u, ''))
-    .map((path) => resolve(path.split('.')) ?? path);
   let position = 0;
   return template.replace(ANY, (text, ...groups: unknown[]) => {
     const index = groups.findIndex((group) => group !== undefined);
@@ -55,10 +50,18 @@ export function toTemplateSyntax(template: string, resolve: ResolvePath): string
     const found = resolve(path) ?? (kind === 'certain' || ID_IN_BRACES.test(text) ? path.join('.') : undefined);
     if (found === undefined) return text;
     if (kind === 'certain') return `<${found}>`;
+    const own = ownPaths(template).map((each) => resolve(each.split('.')) ?? each);
     // In `{order}:<order.id>` and `{1}:order:<id>`, the braces are a hash tag.
     const isUsed = own.some((each) => each === found || each.startsWith(`${found}.`));
     return isUsed || (own.length > 0 && /^\{\d+\}$/.test(text)) ? text : `<${found}>`;
   });
+}
+
+/** The paths of the placeholders in our own syntax. */
+function ownPaths(template: string): string[] {
+  return (template.match(ANY) ?? [])
+    .filter((text) => /^<[^<]/.test(text))
+    .map((text) => text.slice(1).replace(/[?:>].*/u, ''));
 }
 
 /** `args[0].id`, Spring's `#p0.id` and SQL's `$1.id` all mean `0.id`. */

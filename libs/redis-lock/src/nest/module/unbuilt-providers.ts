@@ -8,13 +8,14 @@ import { findCore } from '../../client/core-of.js';
 
 /** Gives their lock services to the providers from `useFactory` and `useValue`, into which Nest injects nothing. */
 export function serveUnbuiltProviders(modules: ModulesContainer, instances: LockInstances): void {
-  for (const [type, wrapper] of providersIn(modules)) {
-    if (!wrapper.isNotMetatype) continue;
+  for (const [type, wrappers] of providersIn(modules).decorated) {
+    const unbuilt = wrappers.filter(({ isNotMetatype }) => isNotMetatype);
+    if (unbuilt.length === 0) continue;
     const methodLocks = [...methodLocksOf(type).values()].flat();
     for (const name of new Set(methodLocks.filter(({ call }) => call).map(({ instance }) => instance))) {
       const [locks, other] = instances.named(name);
       // If several services have this name, the provider gets none. Its overrides then throw, like its other methods.
-      if (locks) serve(wrapper.instance as object, other ? undefined : locks, name);
+      if (locks) for (const { instance } of unbuilt) serve(instance as object, other ? undefined : locks, name);
     }
   }
 }

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { Controller, Scope } from '@nestjs/common';
-import { ModulesContainer } from '@nestjs/core';
+import { Controller, Module, Scope } from '@nestjs/common';
+import { LazyModuleLoader, ModulesContainer } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
-import { classesIn } from './discovery.js';
+import { markDecorated, providersIn } from './discovery.js';
 
 class Plain {}
 class PerRequest {}
@@ -27,7 +27,7 @@ test('finds the class of a controller and of each kind of provider', async () =>
       { provide: 'factory', useFactory: make },
     ],
   }).compile();
-  const classes = [...classesIn(app.get(ModulesContainer))];
+  const classes = [...providersIn(app.get(ModulesContainer)).all.keys()];
   expect(classes).toEqual(expect.arrayContaining([Routes, Plain, PerRequest, Transient, Value, Made]));
   expect(classes).not.toContain(make);
 });
@@ -37,5 +37,35 @@ test("skips a provider whose instance can't be read, as after its failure on Nes
   const modules = app.get(ModulesContainer);
   const failed = [...modules.values()].map(({ providers }) => providers.get(Value)).find(Boolean);
   Object.defineProperty(failed, 'instance', { get: (): unknown => failed?.instance });
-  expect([Plain, Value].filter((type) => classesIn(modules).has(type))).toEqual([Plain]);
+  expect([Plain, Value].filter((type) => providersIn(modules).all.has(type))).toEqual([Plain]);
+});
+
+test('lists a marked class and its subclasses as decorated, each with all of its providers', async () => {
+  class Base {}
+  class Derived extends Base {}
+  const providers = [Plain, Derived, { provide: 'second', useClass: Derived }];
+  const app = await Test.createTestingModule({ providers }).compile();
+  expect(providersIn(app.get(ModulesContainer)).decorated.size).toBe(0);
+  markDecorated(Base.prototype);
+  const { decorated } = providersIn(app.get(ModulesContainer));
+  expect([...decorated].map(([type, each]) => [type, each.map(({ token }) => token)])).toEqual([
+    [Derived, [Derived, 'second']],
+  ]);
+});
+
+test('looks again only after a module has been loaded lazily, and after its factory has run', async () => {
+  const [hasBegun, made] = [Promise.withResolvers<void>(), Promise.withResolvers<Made>()];
+  const useFactory = (): Promise<Made> => (hasBegun.resolve(), made.promise);
+  @Module({ providers: [Value, { provide: 'factory', useFactory }] })
+  class Lazy {}
+  const app = await Test.createTestingModule({ providers: [Plain] }).compile();
+  const modules = app.get(ModulesContainer);
+  const known = (): unknown[] => [Plain, Value, Made].filter((type) => providersIn(modules).all.has(type));
+  expect(providersIn(modules)).toBe(providersIn(modules));
+  const loaded = app.get(LazyModuleLoader).load(() => Lazy);
+  await hasBegun.promise;
+  expect(known()).toEqual([Plain, Value]);
+  made.resolve(new Made());
+  await loaded;
+  expect(known()).toEqual([Plain, Value, Made]);
 });
