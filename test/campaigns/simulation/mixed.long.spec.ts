@@ -352,7 +352,7 @@ const CLAIMS: [fault: string, patch: Patch, violation: RegExp][] = [
   ],
   [
     "doesn't keep the callers of its process out",
-    { find: 'const leads = !request.settings.fair && !this.admission.isHeld;', put: 'const leads = false;' },
+    { find: 'const leads = !request.settings.fair && !this.isHeld;', put: 'const leads = false;' },
     /^local overlap: /,
   ],
   [

@@ -1,16 +1,16 @@
 import { LeanMap } from '../../shared/lean-map.js';
-import { LinkedList } from '../../shared/linked-list.js';
 import type { Share } from '../../store/lock-store.js';
-import { ExclusiveAdmission, SharedAdmission } from './admission.js';
 import type { ContenderDeps } from './contender.js';
-import { KeyQueue } from './key-queue.js';
-import type { LockRequest } from './request.js';
+import type { KeyQueue } from './key-queue.js';
+import { LockQueue } from './lock-queue.js';
+import { PermitQueue, type PermitQueues } from './permit-queue.js';
+
+const NONE: readonly PermitQueue[] = [];
 
 /** The key queues of a client. A queue exists while a caller holds or wants its key. */
-export class KeyQueues {
-  private readonly exclusive = new LeanMap<KeyQueue>();
-  /** Callers that want different numbers of permits of one lock have separate queues. */
-  private readonly shared = new LeanMap<Map<number, KeyQueue>>();
+export class KeyQueues implements PermitQueues {
+  private readonly ofLocks = new LeanMap<LockQueue>();
+  private readonly ofPermits = new LeanMap<readonly PermitQueue[]>();
 
   /** @param isEnabled false gives each caller its own queue, so that no caller waits for another. */
   constructor(
@@ -19,64 +19,62 @@ export class KeyQueues {
   ) {}
 
   of(key: string, share: Share | undefined): KeyQueue {
-    return share ? this.sharedQueue(key, share) : this.exclusiveQueue(key);
+    return share ? this.permitQueue(key, share) : this.lockQueue(key);
   }
 
   /** Like {@link of}, but creates no queue. */
   find(key: string, share: Share | undefined): KeyQueue | undefined {
-    return share ? this.shared.get(key)?.get(share.permits) : this.exclusive.get(key);
+    if (!share) return this.ofLocks.get(key);
+    return this.permitQueuesOf(key).find(({ wanted }) => wanted.permits === share.permits);
   }
 
   /** Whether a caller holds or wants a key, in any mode. */
   has(key: string): boolean {
-    return (this.exclusive.get(key) ?? this.shared.get(key)) !== undefined;
+    return (this.ofLocks.get(key) ?? this.ofPermits.get(key)) !== undefined;
   }
 
   /** Makes all callers that wait for permits of a lock poll the store. */
   pollWaiters(key: string): void {
-    for (const queue of this.shared.get(key)?.values() ?? []) queue.polling.pollAll();
+    for (const queue of this.permitQueuesOf(key)) queue.polling.pollAll();
   }
 
-  /** See {@link KeyQueue.cancelSpared}. */
-  cancelSpared(key: string, except?: KeyQueue): void {
-    for (const queue of this.shared.get(key)?.values() ?? []) if (queue !== except) queue.cancelSpared();
+  /** Sends the commands that a key's queues have put off, so that the next command sees only what callers hold. */
+  flush(key: string): void {
+    for (const queue of this.permitQueuesOf(key)) queue.cancelSpared();
   }
 
-  private exclusiveQueue(key: string): KeyQueue {
-    const known = this.exclusive.get(key);
+  permitQueuesOf(key: string): readonly PermitQueue[] {
+    return this.ofPermits.get(key) ?? NONE;
+  }
+
+  forget(queue: PermitQueue): void {
+    const others = this.permitQueuesOf(queue.key).filter((other) => other !== queue);
+    if (others.length > 0) this.ofPermits.set(queue.key, others);
+    else this.ofPermits.delete(queue.key);
+  }
+
+  private readonly forgetLock = (queue: LockQueue): void => {
+    if (this.ofLocks.get(queue.key) === queue) this.ofLocks.delete(queue.key);
+  };
+
+  private lockQueue(key: string): LockQueue {
+    const known = this.ofLocks.get(key);
     if (known) return known;
-    const queue = new KeyQueue(key, this.deps, new LinkedList(), new ExclusiveAdmission(), this.forget);
-    if (this.isEnabled) this.exclusive.set(key, queue);
+    const queue = new LockQueue(key, this.deps, this.forgetLock);
+    if (this.isEnabled) this.ofLocks.set(key, queue);
     return queue;
   }
 
-  private readonly forget = (queue: KeyQueue): void => {
-    if (this.exclusive.get(queue.key) === queue) this.exclusive.delete(queue.key);
-  };
-
-  private sharedQueue(key: string, share: Share): KeyQueue {
-    const { permits } = share;
-    const queues = this.shared.get(key) ?? new Map<number, KeyQueue>();
-    const known = queues.get(permits);
-    if (queues.size > (known ? 1 : 0)) this.cancelSpared(key, known);
+  private permitQueue(key: string, share: Share): PermitQueue {
+    const queues = this.permitQueuesOf(key);
+    let known: PermitQueue | undefined;
+    for (const queue of queues) {
+      if (queue.wanted.permits === share.permits) known = queue;
+      else queue.cancelSpared();
+    }
     if (known) return known;
-    const requests = new LinkedList<LockRequest>();
-    const areOthersWaiting = (): boolean => {
-      for (const other of queues.values()) if (other !== queue && other.waiterCount > 0) return true;
-      return false;
-    };
-    const queue: KeyQueue = new KeyQueue(
-      key,
-      this.deps,
-      requests,
-      new SharedAdmission(requests, share, areOthersWaiting),
-      () => {
-        if (queues.get(permits) === queue) queues.delete(permits);
-        if (queues.size === 0 && this.shared.get(key) === queues) this.shared.delete(key);
-      },
-    );
-    queues.set(permits, queue);
-    if (this.isEnabled) this.shared.set(key, queues);
+    const queue = new PermitQueue(key, this.deps, share, this);
+    if (this.isEnabled) this.ofPermits.set(key, [...queues, queue]);
     return queue;
   }
 }

@@ -7,7 +7,7 @@ import { requestsOf } from './dedicated-contender.js';
 import type { LockRequest } from './request.js';
 
 /** What {@link UndecidedCallers} reads of its key queue. */
-export interface PermitQueue {
+interface CountedQueue {
   readonly waiterCount: number;
   /** The queued requests that will get the leases that are being confirmed. */
   enteringRequests(): readonly LockRequest[];
@@ -20,7 +20,7 @@ export interface PermitQueue {
 export class UndecidedCallers {
   private readonly requests = new LinkedList<LockRequest>();
 
-  constructor(private readonly queue: PermitQueue) {}
+  constructor(private readonly queue: CountedQueue) {}
 
   get isEmpty(): boolean {
     return this.requests.size === 0;

@@ -1,14 +1,17 @@
 import type { LockHolder, TimeoutCause } from '../../shared/holder-messages.js';
 import { time } from '../../shared/time.js';
 import type { HeldReply } from '../../store/lock-store.js';
-import type { Hold } from '../holding/hold.js';
-import type { Admission } from './admission.js';
+import type { Hold, Lease } from '../holding/hold.js';
 import type { Contender, ContenderDeps } from './contender.js';
 import { HolderWatch } from './holder-watch.js';
 import type { LockRequest } from './request.js';
 
 /** What a diagnosis reads of its key queue. */
 export interface DiagnosedQueue {
+  /** The lease of the queue's holder, for a plain lock. */
+  readonly exclusive: Lease | undefined;
+  /** The newest lease acquired through the queue. Errors name its holder while the store hasn't replied yet. */
+  readonly newest: Lease | undefined;
   readonly oldest: Contender | undefined;
   readonly waiterCount: number;
   readonly contenderCount: number;
@@ -23,13 +26,12 @@ export class WaitDiagnosis {
 
   constructor(
     private readonly queue: DiagnosedQueue,
-    private readonly admission: Admission,
     private readonly deps: ContenderDeps,
   ) {}
 
   /** The hold of the caller in this process that has the lock exclusively. */
   get hold(): Hold | undefined {
-    return this.admission.exclusive?.hold;
+    return this.queue.exclusive?.hold;
   }
 
   onHeld(reply: HeldReply): void {
@@ -44,7 +46,7 @@ export class WaitDiagnosis {
 
   /** Who holds the lock, as far as this process knows. */
   holderFor(request?: LockRequest): LockHolder | undefined {
-    const { exclusive, newest } = this.admission;
+    const { exclusive, newest } = this.queue;
     return exclusive?.holder ?? this.queue.contenderOf(request)?.heldReply ?? newest?.holder;
   }
 
@@ -62,7 +64,7 @@ export class WaitDiagnosis {
 
   /** Returns the cause if the store is unreachable. Once a command has been pending for long, the last reply no longer counts. */
   unreachableFor(request?: LockRequest): { readonly cause: unknown } | undefined {
-    if (this.admission.exclusive) return undefined;
+    if (this.queue.exclusive) return undefined;
     const cause = request && this.replicaFailureFor(request);
     return cause ? { cause } : (this.queue.contenderOf(request)?.unreachable ?? this.queue.oldest?.unreachable);
   }
