@@ -2,7 +2,8 @@ import { expect, test } from '@jest/globals';
 import { Controller, Module, Scope } from '@nestjs/common';
 import { LazyModuleLoader, ModulesContainer } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
-import { markDecorated, providersIn } from './discovery.js';
+import { markDecorated } from './decorated-classes.js';
+import { providersIn } from './discovery.js';
 
 class Plain {}
 class PerRequest {}
@@ -53,7 +54,7 @@ test('lists a marked class and its subclasses as decorated, each with all of its
   ]);
 });
 
-test('looks again only after a module has been loaded lazily, and after its factory has run', async () => {
+test('looks again after a module has been loaded lazily, and after its factory has run', async () => {
   const [hasBegun, made] = [Promise.withResolvers<void>(), Promise.withResolvers<Made>()];
   const useFactory = (): Promise<Made> => (hasBegun.resolve(), made.promise);
   @Module({ providers: [Value, { provide: 'factory', useFactory }] })
@@ -68,4 +69,11 @@ test('looks again only after a module has been loaded lazily, and after its fact
   made.resolve(new Made());
   await loaded;
   expect(known()).toEqual([Plain, Value, Made]);
+});
+
+test('sees the class of an instance that another library has put in place', async () => {
+  const app = await Test.createTestingModule({ providers: [Plain] }).compile();
+  const modules = app.get(ModulesContainer);
+  for (const wrapper of providersIn(modules).all.get(Plain) ?? []) wrapper.instance = new Made();
+  expect([Plain, Made].filter((type) => providersIn(modules).all.has(type))).toEqual([Made]);
 });

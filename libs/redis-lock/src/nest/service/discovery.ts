@@ -1,6 +1,7 @@
 import type { Type } from '@nestjs/common';
 import { DiscoveryService, type ModulesContainer } from '@nestjs/core';
 import type { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
+import { countMarks, isDecorated } from './decorated-classes.js';
 
 /** The providers and controllers of an application, by their class. */
 export interface Providers {
@@ -10,29 +11,21 @@ export interface Providers {
 }
 
 interface Scan extends Providers {
-  readonly moduleCount: number;
-  /** The providers that had no instance. A factory's class is only known once it has run. */
-  readonly unbuilt: readonly InstanceWrapper[];
+  readonly revision: number;
+  /** What each provider was at the time. */
+  readonly instances: readonly (readonly [InstanceWrapper, unknown])[];
 }
 
-const decoratedPrototypes = new WeakSet<object>();
-
-let scans = new WeakMap<ModulesContainer, Scan>();
-
-/** Puts a class and its subclasses among {@link Providers.decorated}. */
-export function markDecorated(prototype: object): void {
-  decoratedPrototypes.add(prototype);
-  // An application may apply a decorator as late as in a hook.
-  scans = new WeakMap();
-}
+const scans = new WeakMap<ModulesContainer, Scan>();
 
 /**
  * An application may have thousands of providers, so all hooks of the startup share one pass over them. It's repeated
- * only once a factory has run, such as one of ours, or a module has been loaded lazily.
+ * only if a provider has since been built, replaced, decorated or added, as by a module that is loaded lazily.
  */
 export function providersIn(modules: ModulesContainer): Providers {
   const last = scans.get(modules);
-  if (last?.moduleCount === modules.size && !last.unbuilt.some((each) => instanceOf(each))) return last;
+  if (last?.revision === revisionOf(modules) && last.instances.every(([each, was]) => Object.is(instanceOf(each), was)))
+    return last;
   const fresh = scan(modules);
   scans.set(modules, fresh);
   return fresh;
@@ -42,22 +35,25 @@ function scan(modules: ModulesContainer): Scan {
   const discovery = new DiscoveryService(modules);
   const all = new Map<Type, InstanceWrapper[]>();
   const decorated = new Map<Type, InstanceWrapper[]>();
-  const unbuilt: InstanceWrapper[] = [];
-  for (const wrapper of [...discovery.getProviders(), ...discovery.getControllers()]) {
-    const instance = instanceOf(wrapper);
+  const instances = [...discovery.getProviders(), ...discovery.getControllers()].map(
+    (each) => [each, instanceOf(each)] as const,
+  );
+  for (const [wrapper, instance] of instances) {
     if (instance === FAILED) continue;
-    if (!instance) unbuilt.push(wrapper);
     const type = [(instance as object | undefined)?.constructor, wrapper.metatype].find(isClass);
     if (!type) continue;
     const wrappers = all.getOrInsert(type, []);
     wrappers.push(wrapper);
     if (isDecorated(type.prototype as object)) decorated.set(type, wrappers);
   }
-  return { all, decorated, unbuilt, moduleCount: modules.size };
+  return { all, decorated, instances, revision: revisionOf(modules) };
 }
 
-function isDecorated(prototype: object | null): boolean {
-  return prototype !== null && (decoratedPrototypes.has(prototype) || isDecorated(Reflect.getPrototypeOf(prototype)));
+/** A number that grows with each provider, controller and decorator. */
+export function revisionOf(modules: ModulesContainer): number {
+  return modules
+    .values()
+    .reduce((sum, { providers, controllers }) => sum + providers.size + controllers.size, countMarks());
 }
 
 const FAILED = Symbol('failed');
