@@ -71,6 +71,11 @@ const PARTS = {
     );
   },
 
+  async startup() {
+    const { withoutMs, ratio } = await measure('startup.mjs');
+    await writeTable('node bench/startup.mjs', [[rounded(withoutMs), ratio.toFixed(2)]]);
+  },
+
   async sentences() {
     process.stdout.write('Compare these with the sentences under "Scheduled tasks" and "Load time":\n');
     for (const script of ['idle-tasks.mjs', 'watchdog-thread.mjs'])

@@ -3,6 +3,9 @@ import { Exclusion } from './exclusion.mjs';
 
 /** @typedef {import('../competitors/index.mjs').LockUser} LockUser */
 
+/** The work of a holder that does I/O, in ms. Without work, local hand-overs would replace most commands. */
+export const WORK_MS = 1;
+
 /** By the clock that all processes of the machine share. */
 const machineMs = () => Number(process.hrtime.bigint()) / 1e6;
 

@@ -15,6 +15,7 @@ export const SHORT_RUN = {
   single: [OWN, 'floor', ...IN_README],
   'own-keys-8': [OWN, 'floor', ...FASTEST],
   'own-keys': [OWN, `${OWN}, metrics`, 'floor', ...IN_README, 'simple-redis-mutex', '@redis-kit/lock'],
+  'own-keys-held': [OWN, 'floor', ...IN_README],
   'own-keys-semaphore': SEMAPHORES,
   'own-keys-cluster': [OWN, 'redis-semaphore'],
   'own-keys-nodes': ON_NODES,

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { WORK_MS } from '../lib/callers.mjs';
 import { Exclusion } from '../lib/exclusion.mjs';
 import { measure } from '../lib/measure.mjs';
 import { waitsOf } from '../lib/numbers.mjs';
@@ -10,9 +11,10 @@ import { waiting } from './takes.mjs';
  * @param {import('../competitors/index.mjs').LockUser} user
  * @param {string} key
  * @param {number} count
+ * @param {number} holdMs
  * @param {number} cutOffMs
  */
-async function burst(user, key, count, cutOffMs) {
+async function burst(user, key, count, holdMs, cutOffMs) {
   const exclusion = new Exclusion(1);
   const started = performance.now();
   /** @type {number[]} */
@@ -29,7 +31,8 @@ async function burst(user, key, count, cutOffMs) {
     }
     if (!over) waits.push(performance.now() - started);
     exclusion.enter(key, 1);
-    await Promise.resolve(); // without it a second holder could never be seen
+    // Without a turn of the microtask queue, a second holder could never be seen.
+    await (holdMs > 0 ? delay(holdMs) : Promise.resolve());
     exclusion.leave(key, 1);
     await release();
   };
@@ -50,24 +53,25 @@ async function burst(user, key, count, cutOffMs) {
  * @param {number} count
  * @param {object} options
  * @param {number} options.retryMs shorter is better here: nobody comes back
+ * @param {number} [options.holdMs]
  * @returns {import('./index.mjs').Workload}
  */
-function burstOf(count, { retryMs }) {
+function burstOf(count, { retryMs, holdMs = 0 }) {
   return {
     name: `burst-${count}`,
-    title: `${count.toLocaleString('en')} callers of one process on one key, once each`,
+    title: `${count.toLocaleString('en')} callers of one process on one key, once each, held ${holdMs} ms`,
     takes: waiting,
     retryMs,
     async run({ open, counters, seconds, cutOffMs }) {
       const user = await open();
       const warm = performance.now() + 300;
-      for (let turn = 0; performance.now() < warm; turn++) await burst(user, `warm-up:${turn}`, 50, cutOffMs);
+      for (let turn = 0; performance.now() < warm; turn++) await burst(user, `warm-up:${turn}`, 50, holdMs, cutOffMs);
       /** @type {Awaited<ReturnType<typeof burst>>[]} */
       const done = [];
       const result = await measure(counters, async () => {
         const started = performance.now();
         for (let turn = 0; performance.now() - started < 1_000 * seconds && !done.at(-1)?.cut; turn++) {
-          done.push(await burst(user, `key:${turn}`, count, cutOffMs));
+          done.push(await burst(user, `key:${turn}`, count, holdMs, cutOffMs));
         }
         return { ops: done.reduce((sum, { waits }) => sum + waits.length, 0) };
       });
@@ -86,5 +90,5 @@ function burstOf(count, { retryMs }) {
   };
 }
 
-export const burst200 = burstOf(200, { retryMs: 5 });
+export const burst200 = burstOf(200, { retryMs: 5, holdMs: WORK_MS });
 export const burst1000 = burstOf(1_000, { retryMs: 10 });

@@ -36,7 +36,7 @@ import { burst1000, burst200 } from './burst.mjs';
 import { fairWorkloads } from './fair.mjs';
 import { decorated } from './decorated.mjs';
 import { memory } from './memory.mjs';
-import { ownKeys, ownKeys8, ownKeysCluster, ownKeysNodes, ownKeysSemaphore, single } from './own-keys.mjs';
+import { ownKeys, ownKeys8, ownKeysCluster, ownKeysHeld, ownKeysNodes, ownKeysSemaphore, single } from './own-keys.mjs';
 import { nodes } from './nodes.mjs';
 import { distantProcesses, distantWorkers, processes, readWrite, semaphore } from './processes.mjs';
 import { sharedKeysWorkloads } from './shared-keys.mjs';
@@ -54,6 +54,7 @@ export const workloads = [
   single,
   ownKeys8,
   ownKeys,
+  ownKeysHeld,
   ownKeysSemaphore,
   ownKeysCluster,
   ownKeysNodes,

@@ -1,5 +1,5 @@
 import { startCluster } from '../../testkit/topologies/index.mjs';
-import { Callers } from '../lib/callers.mjs';
+import { Callers, WORK_MS } from '../lib/callers.mjs';
 import { measure } from '../lib/measure.mjs';
 import { waitsOf } from '../lib/numbers.mjs';
 import { columns } from './nodes.mjs';
@@ -11,12 +11,12 @@ import { isOwn, locks } from './takes.mjs';
  * @param {import('./index.mjs').RoundContext} context
  * @param {number} count
  * @param {(caller: number, turn: number) => string} keyOf
- * @param {number} [limit] how many callers of a key may be inside
+ * @param {{ limit?: number, holdMs?: number }} [options] how many callers of a key may be inside, and for how long
  */
-export async function onFreeKeys({ open, counters, repeat }, count, keyOf, limit = 1) {
+export async function onFreeKeys({ open, counters, repeat }, count, keyOf, { limit = 1, holdMs = 0 } = {}) {
   const user = await open();
   return repeat(3_000, async (ms) => {
-    const callers = new Callers(user, 0, limit);
+    const callers = new Callers(user, holdMs, limit);
     const result = await measure(counters, async () => {
       callers.start(count, keyOf);
       await callers.record(ms);
@@ -56,10 +56,19 @@ export const ownKeys8 = {
 };
 
 /** @type {import('./index.mjs').Workload} */
+export const ownKeysHeld = {
+  name: 'own-keys-held',
+  title: `${ownKeys.title}, held ${WORK_MS} ms`,
+  takes: locks,
+  staysWarm: true,
+  run: (context) => onFreeKeys(context, 64, (caller) => `key:${caller}`, { holdMs: WORK_MS }),
+};
+
+/** @type {import('./index.mjs').Workload} */
 export const ownKeysSemaphore = {
-  ...ownKeys,
+  ...ownKeysHeld,
   name: 'own-keys-semaphore',
-  title: '64 callers of one process, each on a semaphore of its own',
+  title: `64 callers of one process, each on a semaphore of its own, held ${WORK_MS} ms`,
   takes: ({ group }) => group === 'semaphore',
 };
 

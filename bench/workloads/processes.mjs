@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Callers } from '../lib/callers.mjs';
+import { Callers, WORK_MS } from '../lib/callers.mjs';
 import { checkNoOverlap } from '../lib/exclusion.mjs';
 import { measure, ownCpuMs } from '../lib/measure.mjs';
 import { waitsOf } from '../lib/numbers.mjs';
@@ -66,7 +66,7 @@ function contended(about, limit = 1, reach = async (url) => url, callersEach = u
       }),
     async worker({ open }, { send, told }) {
       send('started');
-      const callers = new Callers(await open({}, String(await told('url'))), 1, limit);
+      const callers = new Callers(await open({}, String(await told('url'))), WORK_MS, limit);
       // Otherwise V8 may collect what loading the modules left in the middle of the round, in all processes at once.
       globalThis.gc?.();
       send('ready');

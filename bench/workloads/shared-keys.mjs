@@ -1,21 +1,30 @@
 // Callers of one process that share their keys, and all fit in.
 import { readers } from '../competitors/read-write.mjs';
 import { permits } from '../competitors/semaphores.mjs';
+import { WORK_MS } from '../lib/callers.mjs';
 import { onFreeKeys } from './own-keys.mjs';
 
-/** @type {[name: string, title: string, group: string, keys: number, callers: number, limit: number][]} */
+/** @type {[name: string, title: string, group: string, keys: number, callers: number, limit: number, holdMs: number][]} */
 const SHARED_KEYS = [
-  ['semaphores-in-use', `16 semaphores of ${permits} permits, with 4 callers each`, 'semaphore', 16, 64, permits],
-  ['semaphore-in-use', `One semaphore of ${permits} permits, with 4 callers`, 'semaphore', 1, 4, permits],
-  ['readers', '16 read locks, with 4 callers each', 'readers', 16, 64, readers],
-  ['coalesce', '64 callers share the runs of one key', 'coalesce', 1, 64, Infinity],
+  [
+    'semaphores-in-use',
+    `16 semaphores of ${permits} permits, with 4 callers each`,
+    'semaphore',
+    16,
+    64,
+    permits,
+    WORK_MS,
+  ],
+  ['semaphore-in-use', `One semaphore of ${permits} permits, with 4 callers`, 'semaphore', 1, 4, permits, WORK_MS],
+  ['readers', '16 read locks, with 4 callers each', 'readers', 16, 64, readers, WORK_MS],
+  ['coalesce', '64 callers share the runs of one key', 'coalesce', 1, 64, Infinity, 0],
 ];
 
 /** @type {import('./index.mjs').Workload[]} */
-export const sharedKeysWorkloads = SHARED_KEYS.map(([name, title, group, keys, callers, limit]) => ({
+export const sharedKeysWorkloads = SHARED_KEYS.map(([name, title, group, keys, callers, limit, holdMs]) => ({
   name,
-  title,
+  title: holdMs > 0 ? `${title}, held ${holdMs} ms` : title,
   takes: (competitor) => competitor.group === group,
   staysWarm: true,
-  run: (context) => onFreeKeys(context, callers, (caller) => `key:${caller % keys}`, limit),
+  run: (context) => onFreeKeys(context, callers, (caller) => `key:${caller % keys}`, { limit, holdMs }),
 }));

@@ -1,4 +1,4 @@
-import { Callers } from '../lib/callers.mjs';
+import { Callers, WORK_MS } from '../lib/callers.mjs';
 import { measure } from '../lib/measure.mjs';
 import { waitsOf } from '../lib/numbers.mjs';
 import { waiting } from './takes.mjs';
@@ -9,9 +9,10 @@ import { waiting } from './takes.mjs';
  * @param {import('./index.mjs').RoundContext} context
  * @param {number} count
  * @param {(caller: number, turn: number) => string} keyOf
+ * @param {number} [holdMs]
  */
-export async function sustain({ open, counters, seconds, quick }, count, keyOf) {
-  const callers = new Callers(await open());
+export async function sustain({ open, counters, seconds, quick }, count, keyOf, holdMs = 0) {
+  const callers = new Callers(await open(), holdMs);
   callers.start(count, keyOf);
   await callers.during(quick ? 200 : 1_000); // the compiler of the engine has to see the code first
   // And the first requests of all callers have to be over: they belong to nothing that is counted.
@@ -24,17 +25,18 @@ export async function sustain({ open, counters, seconds, quick }, count, keyOf) 
 /**
  * @param {number} count
  * @param {number} retryMs longer is better here: who has just released takes the lock again, and the others disturb
+ * @param {number} [holdMs]
  * @returns {import('./index.mjs').Workload}
  */
-function onOneKey(count, retryMs) {
+function onOneKey(count, retryMs, holdMs = 0) {
   return {
     name: `sustained-${count}`,
-    title: `${count.toLocaleString('en')} callers of one process on one key, again and again`,
+    title: `${count.toLocaleString('en')} callers of one process on one key, again and again, held ${holdMs} ms`,
     takes: waiting,
     retryMs,
-    run: (context) => sustain(context, count, () => 'key'),
+    run: (context) => sustain(context, count, () => 'key', holdMs),
   };
 }
 
-export const sustained200 = onOneKey(200, 20);
+export const sustained200 = onOneKey(200, 20, WORK_MS);
 export const sustained1000 = onOneKey(1_000, 100);
