@@ -2,7 +2,7 @@ import type { Secret } from '../store/redis/login/login.js';
 import type { RedisConnectionSource } from '../store/redis/ioredis/open-connection.js';
 import type { Page } from './slots.js';
 
-/** What the standby thread needs to renew the leases of a client. It must support structured cloning. */
+/** What the watchdog thread needs to renew the leases of a client. It must support structured cloning. */
 export interface ClientSource {
   readonly connection: RedisConnectionSource | undefined;
   readonly nodes: readonly RedisConnectionSource[] | undefined;
@@ -19,16 +19,16 @@ export interface ClientSource {
   readonly maxBlockedMs: number;
 }
 
-/** One server of a client. The standby thread sends this to request the server's newest secret. */
+/** One server of a client. The watchdog thread sends this to request the server's newest secret. */
 export interface ServerRef {
   readonly client: number;
   readonly node: number;
 }
 
-/** The messages from the standby thread. */
+/** The messages from the watchdog thread. */
 export type OwnerMessage = ServerRef | 'started';
 
-/** The messages to the standby thread. Everything else is in shared memory. */
+/** The messages to the watchdog thread. Everything else is in shared memory. */
 export type ThreadMessage =
   | { readonly opened: number; readonly source: ClientSource; readonly secrets: (Secret | undefined)[] }
   | (ServerRef & { readonly secret: Secret })
@@ -38,18 +38,18 @@ export type ThreadMessage =
   | { readonly page: Page }
   | { readonly lookAt: number };
 
-/** How long the standby thread waits before it checks the slots again, in ms. */
+/** How long the watchdog thread waits before it checks the slots again, in ms. */
 export const CHECK_MS = { min: 5, max: 1_000 };
 
 /** The indexes into {@link Pulse}. */
 export const PULSE = {
   /** When the owner last ran, in ms of `time.machineNow()`. */
   beat: 0,
-  /** How many leases the standby thread has renewed since then. */
+  /** How many leases the watchdog thread has renewed since then. */
   renewals: 1,
-  /** When the standby thread checks the slots next, on the same clock. */
+  /** When the watchdog thread checks the slots next, on the same clock. */
   lookAt: 2,
-  /** 1 once the standby thread has loaded. */
+  /** 1 once the watchdog thread has loaded. */
   hasStarted: 3,
   /** How many clients use the thread. It's far below zero once the thread has found none, and ends. */
   users: 4,

@@ -5,7 +5,7 @@ import { RedlockLockStore } from '../store/redlock/redlock.store.js';
 import type { ClientSource } from './messages.js';
 import { trust } from './trusted-certificates.js';
 
-/** Connects the standby thread to the servers of a client. */
+/** Connects the watchdog thread to the servers of a client. */
 export function openStore(source: ClientSource, secretOf: (node: number) => Promise<Secret | undefined>): LockStore {
   const { connection, nodes = [], prefix, commandTimeoutMs, nodeTimeoutMs, fencing } = source;
   trust(source.certificates);

@@ -2,7 +2,7 @@ import { newPage, Slot, SLOTS, type Page } from './slots.js';
 
 /**
  * Hands out the slots of one size. The pages that a peak has left are kept for reuse: dropping one would free it only
- * once the standby thread collects its garbage, which an idle thread may never do.
+ * once the watchdog thread collects its garbage, which an idle thread may never do.
  */
 export class SlotPool {
   private readonly pages: Page[] = [];
@@ -33,7 +33,7 @@ export class SlotPool {
     this.free.push(page.number * SLOTS + index);
   }
 
-  /** Reads each state only once, because the standby thread may change it at any moment. */
+  /** Reads each state only once, because the watchdog thread may change it at any moment. */
   private reclaim(): void {
     const { leaving } = this;
     this.leaving = [];

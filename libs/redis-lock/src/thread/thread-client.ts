@@ -3,7 +3,7 @@ import type { LockStore } from '../store/lock-store.js';
 import type { Secret } from '../store/redis/login/login.js';
 import type { ClientSource, ServerRef } from './messages.js';
 
-/** A client as the standby thread sees it. The owner is the thread that holds the locks. */
+/** A client as the watchdog thread sees it. The owner is the thread that holds the locks. */
 export class ThreadClient {
   /** Undefined until {@link connect} has loaded it. */
   store: LockStore | undefined;

@@ -12,14 +12,14 @@ const SHUTDOWN: LockProblem = {
 export async function checkHealth({ deps, engine, warnings }: LockRunner, options: HealthOptions): Promise<LockHealth> {
   const { timeoutMs } = resolveHealthOptions(options, deps.settings.commandTimeoutMs);
   warnIfMeantAsSeconds(warnings, options, 'health');
-  const { standby } = deps;
+  const { watchdogThread } = deps;
   // Only starting the thread shows whether it can run.
-  const starting = engine.isShuttingDown ? undefined : standby?.startWithin(timeoutMs);
+  const starting = engine.isShuttingDown ? undefined : watchdogThread?.startWithin(timeoutMs);
   const health: Omit<LockHealth, 'watchdog'> = engine.isShuttingDown
     ? { status: 'down', roundTripMs: undefined, problems: [SHUTDOWN] }
     : await engine.health.check(timeoutMs);
   // Without a connection, the check needs no I/O.
   if (health.status === 'down') await engine.pacer.pause();
   await starting;
-  return { ...health, watchdog: standby?.isAvailable ? 'thread' : 'main' };
+  return { ...health, watchdog: watchdogThread?.isAvailable ? 'thread' : 'main' };
 }

@@ -12,7 +12,7 @@ test('A lease expires as usual if the wall clock is set back during a command, a
 test('A lease that the thread finds gone has ended, unless its own result may have released it', () => {
   const at = (ms: number) => ({ monotonic: ms, wall: ms });
   const lease = Lease.ofReply('order', 'm#1', at(0), { token: 1, remainingMs: 1_000 }, at(0));
-  lease.standbyLease = { isGone: true, until: undefined, set: () => undefined, end: () => undefined };
+  lease.threadLease = { isGone: true, until: undefined, set: () => undefined, end: () => undefined };
   expect(lease.remainingAt(at(600))).toBe(0);
   lease.finish = { state: 'uncertain', sentAt: at(20_000) };
   expect([23_000, 31_000].map((ms) => lease.remainingAt(at(ms)))).toEqual([8_000, 0]);

@@ -124,9 +124,9 @@ export class LockQueue extends KeyQueue {
     else if (behind) this.requests.first?.markWaiting(lease.member, lease.token);
   }
 
-  override onAnswered(contender: Contender, answer: string): void {
+  override onResult(contender: Contender, result: string): void {
     if (contender === this.claim) this.claim = undefined;
-    super.onAnswered(contender, answer);
+    super.onResult(contender, result);
   }
 
   override onRefused(contender: Contender, reason: Refusal): void {

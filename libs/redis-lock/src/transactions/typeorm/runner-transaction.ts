@@ -35,7 +35,7 @@ export class RunnerTransaction extends Transaction {
   hasRunner = false;
   /** Whether the transaction has started. Until then, the code that requested it is waiting, and acquires no lock. */
   hasStarted = false;
-  /** How many levels TypeORM has started, savepoints included. 0 for a transaction that was started in SQL. */
+  /** 1 for the transaction, plus 1 for each savepoint that TypeORM has open. 0 if it was started in SQL. */
   depth = 0;
   /** The step at which each savepoint was set. */
   readonly savepoints = new Map<string, number>();

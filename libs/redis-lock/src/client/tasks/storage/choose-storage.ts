@@ -9,7 +9,7 @@ export function keepsRecords(store: LockStore): boolean {
   return store.answers !== undefined;
 }
 
-/** Creates the storage of one task. It remembers what the store has answered, so a task keeps its own. */
+/** Creates the storage of one task. It remembers what the store has replied, so a task keeps its own. */
 export function createStorage(locks: LockRunner, name: string): TaskStorage {
   return keepsRecords(locks.deps.store) ? new StoredRecords(locks, name) : new TraceHistory(locks, name);
 }

@@ -10,15 +10,15 @@ beforeEach(() => {
 });
 afterEach(() => void jest.useRealTimers());
 
-function answerInOnePeriod(calls: number): void {
-  backlog.onAnswered(calls);
+function replyInOnePeriod(calls: number): void {
+  backlog.onReplied(calls);
   jest.advanceTimersByTime(1_000);
 }
 
 function fallBehind(): void {
   backlog.onSent(900);
-  answerInOnePeriod(800);
-  answerInOnePeriod(800);
+  replyInOnePeriod(800);
+  replyInOnePeriod(800);
 }
 
 /** Sends as many calls as are admitted, up to 5,000 in flight. */
@@ -28,24 +28,24 @@ function fill(): number {
 }
 
 test.each([
-  ['answers in time', 1_000],
+  ['replies in time', 1_000],
   ['is silent', 0],
   ['stalls once', 10],
-])('sets no limit for a server that %s', (_, answered) => {
-  answerInOnePeriod(answered);
+])('sets no limit for a server that %s', (_, replied) => {
+  replyInOnePeriod(replied);
   expect(fill()).toBe(5_000);
 });
 
-test('limits a slow server to half the calls it answers in time, and raises the limit while it keeps up', () => {
+test('limits a slow server to half the calls it replies to in time, and raises the limit while it keeps up', () => {
   fallBehind();
   expect(fill()).toBe(400);
-  answerInOnePeriod(400);
+  replyInOnePeriod(400);
   expect(fill()).toBe(500);
 });
 
 test('removes the limit and its timer once no call is rejected', () => {
   fallBehind();
-  answerInOnePeriod(300);
+  replyInOnePeriod(300);
   expect(jest.getTimerCount()).toBe(0);
   expect(fill()).toBe(5_000);
 });
@@ -54,12 +54,12 @@ test.each([
   ['no limit while replies are less than two periods late', true, 60, 5_000],
   ['a limit for Redlock even if replies are less than two periods late', false, 60, 100],
   ['a limit once replies are more than two periods late', true, 40, 100],
-])('with few calls in flight, sets %s', (_, usesLateReplies, answered, inFlight) => {
+])('with few calls in flight, sets %s', (_, usesLateReplies, replied, inFlight) => {
   backlog = new Backlog(1_000, usesLateReplies);
   backlog.onSent(100);
   for (let period = 0; period < 4; period++) {
-    backlog.onSent(answered);
-    answerInOnePeriod(answered);
+    backlog.onSent(replied);
+    replyInOnePeriod(replied);
   }
   expect(fill()).toBe(inFlight);
 });

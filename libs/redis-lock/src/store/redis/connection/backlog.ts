@@ -15,16 +15,16 @@ const DISTANT_CALLS = 256;
 const GROWTH = 1.25;
 
 /**
- * Counts the calls in flight on one connection, and sheds load if the server answers them more slowly than they arrive.
- * Otherwise every call would time out behind the others, and the retries alone would keep the server overloaded.
+ * Counts the calls in flight on one connection, and sheds load if they arrive faster than the server replies. Otherwise
+ * every call would time out behind the others, and the retries alone would keep the server overloaded.
  *
- * There is no limit until calls pile up and are overdue in two periods in a row, which a single stall doesn't cause. Then
- * the limit is half of what the server answers within a period. It grows while calls are in time, and ends once it turns
- * nothing away.
+ * There is no limit until calls pile up and are overdue in two periods in a row, which a single stall doesn't cause.
+ * Then the limit is half of the replies in one period. It grows while calls are in time, and ends once it turns nothing
+ * away.
  */
 export class Backlog {
   private sent = 0;
-  private answered = 0;
+  private replied = 0;
   private limit = Infinity;
   private hasShed = false;
   private wasOverdue = false;
@@ -43,12 +43,12 @@ export class Backlog {
 
   /** How many calls were sent and have no reply yet. */
   get size(): number {
-    return this.sent - this.answered;
+    return this.sent - this.replied;
   }
 
   /** A lower bound for the age of the oldest call in flight, in ms. */
   get lagMs(): number {
-    return this.answered < this.sample.call ? this.sample.periods * this.timeoutMs : 0;
+    return this.replied < this.sample.call ? this.sample.periods * this.timeoutMs : 0;
   }
 
   /** Whether new work may be sent. Don't ask for what renews or ends a lock. */
@@ -66,8 +66,8 @@ export class Backlog {
   }
 
   /** Call this when replies have arrived, or will never arrive. */
-  onAnswered(calls: number): void {
-    this.answered += calls;
+  onReplied(calls: number): void {
+    this.replied += calls;
   }
 
   /** The connection has closed, and its backlog is gone. */
@@ -79,13 +79,13 @@ export class Backlog {
 
   private measure(): void {
     if (this.size <= MIN_LIMIT && this.limit === Infinity) return;
-    const { sent, answered } = this;
-    if (answered >= this.sample.call) this.sample = { call: sent, periods: 0 };
+    const { sent, replied } = this;
+    if (replied >= this.sample.call) this.sample = { call: sent, periods: 0 };
     const onPeriodEnd = (): void => {
       if (this.timer !== timer) return;
       this.sample.periods++;
-      // A server that answers nothing is a case for the `SilenceWatch`.
-      if (this.answered > answered || this.size === 0) this.adjust(this.answered - answered, this.answered < sent);
+      // A server that never replies is a case for the `SilenceWatch`.
+      if (this.replied > replied || this.size === 0) this.adjust(this.replied - replied, this.replied < sent);
       this.timer = undefined;
       this.measure();
     };
@@ -93,12 +93,12 @@ export class Backlog {
     this.timer = timer;
   }
 
-  private adjust(answered: number, isOverdue: boolean): void {
+  private adjust(replied: number, isOverdue: boolean): void {
     const isPilingUp = !this.usesLateReplies || this.size > DISTANT_CALLS || this.lagMs > this.timeoutMs;
     const isSlow = isOverdue && ((this.wasOverdue && isPilingUp) || this.limit < Infinity);
     this.wasOverdue = isOverdue;
-    if (isSlow) this.limit = Math.max(MIN_LIMIT, answered / 2);
-    else this.limit = this.hasShed ? Math.max(GROWTH * this.limit, answered / 2) : Infinity;
+    if (isSlow) this.limit = Math.max(MIN_LIMIT, replied / 2);
+    else this.limit = this.hasShed ? Math.max(GROWTH * this.limit, replied / 2) : Infinity;
     this.hasShed = false;
   }
 }

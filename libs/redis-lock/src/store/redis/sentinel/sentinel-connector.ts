@@ -107,10 +107,10 @@ export class ManagedSentinelConnector extends Base {
     let last: Error | undefined;
     for (let round = 1; ; round++) {
       for (const sentinel of this.trust.nextRound()) {
-        const answer = await this.ask(sentinel);
-        const master = answer instanceof Error ? undefined : answer;
+        const reply = await this.ask(sentinel);
+        const master = reply instanceof Error ? undefined : reply;
         if (this.trust.isOutdated(master?.named)) return this.findMaster();
-        if (answer instanceof Error) failures.set(sentinel, (last = answer));
+        if (reply instanceof Error) failures.set(sentinel, (last = reply));
         if (!master) continue;
         if (this.pause.ended) return this.pause.ended.then(async () => this.findMaster());
         this.trust.onMasterNamed(sentinel, master.named);
@@ -128,10 +128,10 @@ export class ManagedSentinelConnector extends Base {
     this.throwIfClosed();
     this.trust.onQuery();
     this.query = new SentinelQuery(openSentinel(sentinel, this.options, { retryStrategy: null }));
-    const answer = await this.query.run(async (client) => this.readMaster(client), this.options.sentinelCommandTimeout);
+    const reply = await this.query.run(async (client) => this.readMaster(client), this.options.sentinelCommandTimeout);
     this.query = undefined;
     this.throwIfClosed();
-    return answer;
+    return reply;
   }
 
   private async readMaster(client: Redis): Promise<Master | undefined> {

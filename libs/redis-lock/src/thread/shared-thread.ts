@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { runInBackground } from '../shared/async-context.js';
 import { time } from '../shared/time.js';
-import type { WatchedLease } from '../engine/holding/standby.js';
+import type { WatchedLease } from '../engine/holding/watchdog-thread.js';
 import type { Login } from '../store/redis/login/login.js';
 import { moduleUrl } from '../shared/module-url.js';
 import {
@@ -28,8 +28,8 @@ interface User {
  * The thread that renews leases while this one is blocked. A process has one. It ends by itself within a second of its
  * last client, so that a test suite doesn't start one for each app.
  */
-export class StandbyThread {
-  private static current: StandbyThread | undefined;
+export class SharedThread {
+  private static current: SharedThread | undefined;
   private static clients = 0;
   /** Why the thread has stopped. */
   failure: Error | undefined;
@@ -75,12 +75,12 @@ export class StandbyThread {
     source: ClientSource,
     logins: User['logins'],
     onFailure: User['onFailure'],
-  ): { thread: StandbyThread; client: number } {
-    const { current } = StandbyThread;
+  ): { thread: SharedThread; client: number } {
+    const { current } = SharedThread;
     const isRunning = current && current.countUser(1n) >= 0;
-    const thread = isRunning ? current : runInBackground(() => new StandbyThread());
-    StandbyThread.current = thread;
-    const client = ++StandbyThread.clients;
+    const thread = isRunning ? current : runInBackground(() => new SharedThread());
+    SharedThread.current = thread;
+    const client = ++SharedThread.clients;
     try {
       thread.post({ opened: client, source, secrets: logins.map((login) => login?.last) });
     } catch (error) {
@@ -123,7 +123,7 @@ export class StandbyThread {
 
   /**
    * Signals that this thread is running. Returns the time since the last heartbeat, in ms, and how many leases the
-   * standby thread has renewed since.
+   * watchdog thread has renewed since.
    */
   heartbeat(): { readonly silentMs: number; readonly renewals: number } {
     const at = BigInt(Math.floor(time.machineNow()));
@@ -155,7 +155,7 @@ export class StandbyThread {
   private fail(failure: Error): void {
     if (this.failure) return;
     this.failure = failure;
-    if (StandbyThread.current === this) StandbyThread.current = undefined;
+    if (SharedThread.current === this) SharedThread.current = undefined;
     const hasStarted = Atomics.load(this.pulse, PULSE.hasStarted) === 1n;
     for (const { onFailure } of this.users.values()) onFailure(failure, hasStarted);
     this.users.clear();

@@ -2,11 +2,11 @@ import type { Moment } from '../shared/clock.js';
 import { LINGER_MS } from '../shared/deadlines.js';
 import type { Notices } from '../shared/warnings.js';
 import { time } from '../shared/time.js';
-import type { Standby, StandbyLease, WatchedLease } from '../engine/holding/standby.js';
+import type { ThreadLease, WatchdogThread, WatchedLease } from '../engine/holding/watchdog-thread.js';
 import type { Login } from '../store/redis/login/login.js';
 import { CHECK_MS, type ClientSource } from './messages.js';
 import { FIELD, type Slot } from './slots.js';
-import { StandbyThread } from './standby-thread.js';
+import { SharedThread } from './shared-thread.js';
 import { detailsOf } from '../shared/lock.errors.js';
 
 /**
@@ -25,13 +25,13 @@ const HEARTBEAT_MS = 50;
 const SHORT_LEASE_MS = 10_000;
 
 interface Joined {
-  readonly thread: StandbyThread;
+  readonly thread: SharedThread;
   readonly client: number;
   readonly tls: ClientSource['tls'];
 }
 
-/** Connects one client to the standby thread. If the thread can't run, locks work without it. */
-export class ClientStandby implements Standby {
+/** Connects one client to the watchdog thread. If the thread can't run, locks work without it. */
+export class ClientWatchdogThread implements WatchdogThread {
   private joined: Joined | undefined;
   private isDisabled = false;
   private isConnected = false;
@@ -58,7 +58,7 @@ export class ClientStandby implements Standby {
     if (this.joined || this.isDisabled) return;
     try {
       const source = this.sourceOf();
-      const joined = StandbyThread.join(source, this.logins, (failure, hasStarted) => this.giveUp(failure, hasStarted));
+      const joined = SharedThread.join(source, this.logins, (failure, hasStarted) => this.giveUp(failure, hasStarted));
       this.joined = { ...joined, tls: source.tls };
       if (this.isRequired) this.connect(this.joined);
     } catch (error) {
@@ -78,7 +78,7 @@ export class ClientStandby implements Standby {
     time.clearTimeout(timer);
   }
 
-  watch(lease: WatchedLease, leaseMs: number, at: Moment): StandbyLease | undefined {
+  watch(lease: WatchedLease, leaseMs: number, at: Moment): ThreadLease | undefined {
     const { joined } = this;
     if (!joined) return undefined;
     // The last heartbeat may be old, because there are none while no lock is held. Fake timers can set the clock back.
@@ -137,13 +137,13 @@ export class ClientStandby implements Standby {
   }
 }
 
-class SlotLease implements StandbyLease {
+class SlotLease implements ThreadLease {
   private isHeld = false;
   /** The slot's state when the lease ended. The slot may belong to another lease by now. */
   private last: { readonly until: Moment | undefined; readonly isGone: boolean } | undefined;
 
   constructor(
-    private readonly thread: StandbyThread,
+    private readonly thread: SharedThread,
     private readonly slot: Slot,
   ) {}
 

@@ -10,10 +10,10 @@ import { describeWithRedis, testWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 
 test('A lease has no time left once the watchdog thread finds that the lock is gone', () => {
-  const standby = { isGone: false, until: undefined, set: () => {}, end: () => {} };
-  const lease = Object.assign(new Lease('order', 'web#1', 1, now(), 3_600_000, now()), { standbyLease: standby });
+  const threadLease = { isGone: false, until: undefined, set: () => {}, end: () => {} };
+  const lease = Object.assign(new Lease('order', 'web#1', 1, now(), 3_600_000, now()), { threadLease });
   expect(lease.remainingMs).toBeGreaterThan(0);
-  standby.isGone = true;
+  threadLease.isGone = true;
   expect(lease.remainingMs).toBe(0);
 });
 
