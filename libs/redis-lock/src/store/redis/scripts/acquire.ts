@@ -13,8 +13,12 @@ import { defineScript, lua } from './script.js';
  * lock has a queue, it goes to the first waiter whose inbox is open. A hash with other fields, or without an expiry, is
  * foreign data.
  *
- * ARGV  1 member, 2 lease in ms, 3 deadline in µs of the server's clock; and to queue the member: 4 its arrival number,
- *       or '0' for a new one, 5 '!' if the store can't detect its inbox, else ''
+ * ARGV[1]  the member
+ * ARGV[2]  the lease, in ms
+ * ARGV[3]  the deadline, in µs of the server's clock
+ * ARGV[4]  only to queue the member: its arrival number, or '0' for a new one
+ * ARGV[5]  only to queue the member: '!' if the store can't detect its inbox, else ''
+ *
  * Reply: one of
  * - the token, if the member has just acquired the lock with the full lease
  * - 'acquired', the token, the remaining lease in ms, and 1 for an unconfirmed grant, if the member already owned it

@@ -5,7 +5,9 @@ import { defineScript, lua } from './script.js';
  * Records the highest fencing token presented for a name, always with an expiry. A value that isn't a token, or has no
  * expiry, is foreign data.
  *
- * ARGV  1 token, 2 how long to keep it, in ms
+ * ARGV[1]  the token
+ * ARGV[2]  how long to keep it, in ms
+ *
  * Reply: the highest token, including this one
  */
 export const fenceScript = defineScript<readonly [token: string, keepMs: number], string, number>(

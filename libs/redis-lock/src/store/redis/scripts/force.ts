@@ -10,7 +10,9 @@ import { defineScript, lua } from './script.js';
  * Removes all holders of a plain lock, or one member, notifies them, and grants the lock to the next waiter. A waiting
  * member only loses its place. If the key is a lock with shares, the script does nothing.
  *
- * ARGV  1 member, or '' to remove all holders and end a cooldown or hand-off, 2 who forces it, without white space
+ * ARGV[1]  the member, or '' to remove all holders and end a cooldown or hand-off
+ * ARGV[2]  who forces it, without white space
+ *
  * Reply: 1 if a cooldown or hand-off was ended, 1 if a waiter was removed, '', then the removed holders; or nil for a
  *        lock with shares
  */

@@ -10,7 +10,10 @@ import { defineScript, lua } from './script.js';
  * the member takes the lock over. Joining confirms a grant, and marks the member as the last to have joined. Joining
  * again only extends the member's lease. The script uses only the lock key.
  *
- * ARGV  1 member, 2 token, 3 lease in ms
+ * ARGV[1]  the member
+ * ARGV[2]  the token of the lock
+ * ARGV[3]  the lease, in ms
+ *
  * Reply: the lease in ms, or -1 if the lock isn't held under that token
  */
 export const joinScript = defineScript<readonly [member: string, token: string, leaseMs: number], number, RenewReply>(
@@ -52,7 +55,10 @@ return math.ceil(ends - now / 1000)
  * Ends the hold of an owner after which no member has joined, and keeps the key locked until one joins under the same
  * token. Earlier owners keep their holds.
  *
- * ARGV  1 member, 2 token, 3 how long to keep the key locked, in ms
+ * ARGV[1]  the member
+ * ARGV[2]  the token of the lock
+ * ARGV[3]  how long to keep the key locked, in ms
+ *
  * Reply: 1, or 0 if the member isn't an owner, or if another has joined after it, even one that has left
  */
 export const handOffScript = defineScript<readonly [member: string, token: string, keepMs: number], number, boolean>(

@@ -21,9 +21,15 @@ type RawRelease =
  * foreign data, the data stays and the successor isn't queued: its own acquire then fails with the reason. The member
  * `minHold` stands for a cooldown, and cuts what is left of it to ARGV 3.
  *
- * ARGV  1 member, 2 token, or '' for any, 3 minHold in ms from the acquisition, which was at token / 1000, or earlier
- *       if the counter is ahead of the clock; and for a successor: 4 its member, 5 its lease in ms, 6 its arrival
- *       number, or '0', 7 '!' if the store can't detect its inbox, else ''
+ * ARGV[1]  the member
+ * ARGV[2]  its token, or '' for any
+ * ARGV[3]  minHold, in ms from the acquisition, which was at token / 1000, or earlier if the counter is ahead
+ *          of the clock
+ * ARGV[4]  only with a successor: its member
+ * ARGV[5]  only with a successor: its lease, in ms
+ * ARGV[6]  only with a successor: its arrival number, or '0'
+ * ARGV[7]  only with a successor: '!' if the store can't detect its inbox, else ''
+ *
  * Reply: 'released', 'kept', or 'lost' if the member didn't own the lock; then the reply of `acquire` for the successor
  */
 export const releaseScript = defineScript<

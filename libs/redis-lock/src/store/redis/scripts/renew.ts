@@ -9,8 +9,10 @@ import { defineScript, lua } from './script.js';
  * lock, the script extends only this owner's lease. It uses only the lock key, so it works while a Cluster slot is
  * moving.
  *
- * ARGV  1 owner (`<member>/<token>`), 2 lease in ms, 3 any value to write the lease even if it doesn't change, so that
- *       WAIT has a write to wait for
+ * ARGV[1]  the owner (`<member>/<token>`)
+ * ARGV[2]  the lease, in ms
+ * ARGV[3]  optional: any value, to write the lease even if it doesn't change, so that WAIT has a write to wait for
+ *
  * Reply: the resulting lease in ms, or -1 if the owner is gone
  */
 export const renewScript = defineScript<readonly [owner: string, leaseMs: number, write?: 'write'], number, RenewReply>(

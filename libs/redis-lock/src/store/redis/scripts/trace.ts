@@ -4,7 +4,8 @@ import { defineScript, lua } from './script.js';
  * Stores the trace context of a lock's holder for the waiting callers, always with an expiry. A value without an expiry
  * is foreign data, and stays as it is.
  *
- * ARGV  1 text, 2 how long to keep it, in ms
+ * ARGV[1]  the text
+ * ARGV[2]  how long to keep it, in ms
  */
 export const keepTraceScript = defineScript<readonly [text: string, keepMs: number], unknown, void>(
   'keep-trace',

@@ -34,8 +34,12 @@ export type ServerReply =
  * acquires again gets the same token. If the server doesn't accept the token, it marks the expiry of the hold. A
  * waiting member is recorded, so that a release can wake it.
  *
- * ARGV  1 member, 2 proposed token, 3 lease in ms, 4 deadline in µs of the server's clock, 5 any value if the member
- *       waits
+ * ARGV[1]  the member
+ * ARGV[2]  the proposed token
+ * ARGV[3]  the lease, in ms
+ * ARGV[4]  the deadline, in µs of the server's clock
+ * ARGV[5]  only if the member waits: any value
+ *
  * Reply: one of
  * - the previous value of the token counter, if the member has just become the owner
  * - 'own', its token, the counter, and 1 if the server has accepted the token, if the member already was the owner

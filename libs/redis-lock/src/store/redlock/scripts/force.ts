@@ -8,7 +8,8 @@ import { WAKE_NEXT } from './release.js';
  * Removes the holder of a lock on this server, or one member, and wakes the next waiter. The member is also removed
  * from the waiters. The client notifies it, because one server can't know whether the member really held the lock.
  *
- * ARGV  1 member, or '' to remove any holder and end a cooldown
+ * ARGV[1]  the member, or '' to remove any holder and end a cooldown
+ *
  * Reply: as for a single Redis
  */
 export const forceScript = defineScript<readonly [member: string], RawForce, ForceOutcome>(

@@ -34,7 +34,10 @@ end
  * the member *leaves*: it loses any hold, and is removed from the waiters. The member `minHold` stands for a cooldown,
  * and cuts what is left of it to ARGV 3.
  *
- * ARGV  1 member, 2 token, or '' for any, 3 minHold in ms from the acquisition, which was at token / 1000
+ * ARGV[1]  the member
+ * ARGV[2]  its token, or '' for any
+ * ARGV[3]  minHold, in ms from the acquisition, which was at token / 1000
+ *
  * Reply: 1 for released, 2 for kept, or 0 if the member didn't own the lock
  */
 export const releaseScript = defineScript<

@@ -4,7 +4,7 @@ import { defineScript, lua } from '../../redis/scripts/script.js';
  * Removes the hold that this server granted to a failed attempt. It wakes no waiter: members that tried at the same
  * time already know when to retry.
  *
- * ARGV  1 owner (`<member>/<token>`)
+ * ARGV[1]  the owner (`<member>/<token>`)
  */
 export const undoScript = defineScript<readonly [owner: string], number, void>(
   'undo',

@@ -10,7 +10,9 @@ import { defineScript, lua } from '../script.js';
  * Removes all holders of a lock with shares, or one member, notifies them, and serves the queue. A waiting member only
  * loses its place.
  *
- * ARGV  1 member, or '' for all holders and the permits in cooldown, 2 who forces it, without white space
+ * ARGV[1]  the member, or '' for all holders and the permits in cooldown
+ * ARGV[2]  who forces it, without white space
+ *
  * Reply: as for a plain lock, but with the total number of permits
  */
 export const shareForceScript = defineScript<readonly [member: string, by: string], RawForce, ForceOutcome>(

@@ -9,8 +9,11 @@ import { defineScript, lua } from '../script.js';
  * Extends the lease of a holder of a lock with shares, as `renew` does. It uses only the lock key, so it works while a
  * Cluster slot is moving.
  *
- * ARGV  1 owner (`<member>/<token>`), 2 its permits, 3 lease in ms, 4 any value to write even if nothing changes,
- *       which a replica refuses
+ * ARGV[1]  the owner (`<member>/<token>`)
+ * ARGV[2]  its permits
+ * ARGV[3]  the lease, in ms
+ * ARGV[4]  optional: any value, to write even if nothing changes, which a replica refuses
+ *
  * Reply: the resulting lease in ms, or -1 if the owner isn't a holder
  */
 export const shareRenewScript = defineScript<
