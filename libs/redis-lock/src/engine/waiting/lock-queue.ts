@@ -111,7 +111,11 @@ export class LockQueue extends KeyQueue {
 
   // How a claim ends
 
-  /** The call is now a holder like any other. So the callers that have asked the store meanwhile wait here instead. */
+  /**
+   * The claim has acquired the lock, so its call is a holder like any other. Callers that arrived meanwhile have asked
+   * the store themselves. Unless the call is fair, they wait here for a hand-over instead, and a single attempt is
+   * refused.
+   */
   private onClaimAcquired({ request }: DedicatedContender, lease: Lease, at: Moment): void {
     this.claim = undefined;
     const leads = !request.settings.fair && !this.isHeld;

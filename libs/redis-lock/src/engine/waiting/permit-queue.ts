@@ -143,7 +143,10 @@ export class PermitQueue extends KeyQueue {
     this.undecided.onUnreachable(contender, error);
   }
 
-  /** Callers that want another number of permits wait in the store, and would never see these become free. */
+  /**
+   * A hand-over bypasses the store. Local callers that want another number of permits wait in the store, and would
+   * never get their turn. So there is none while they wait.
+   */
   protected allowsHandOver(): boolean {
     return (
       !isReader(this.share) &&
@@ -187,7 +190,10 @@ export class PermitQueue extends KeyQueue {
     if (!isSpared) super.dropSurplus(contender);
   }
 
-  /** A spared attempt takes permits that no caller holds. Call this before any other command for the key could see that. */
+  /**
+   * Cancels the attempts that were kept for a next caller. They may have taken permits that no caller holds, so call
+   * this before sending another command for the key, which would find those permits taken.
+   */
   cancelSpared(): void {
     if (!this.sparedLimit) return;
     this.sparedLimit = undefined;

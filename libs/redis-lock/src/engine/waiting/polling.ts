@@ -7,7 +7,10 @@ import type { LockRequest } from './request.js';
 /** Decides which contenders of a key queue poll the store. A key that is free never needs one. */
 export class Polling implements PollTimerOwner {
   readonly timer: PollTimer;
-  /** Set while contenders poll, one after another. `mustFinish`: whether all that are `left` must, whatever the replies. */
+  /**
+   * Set while contenders poll, one after another. `left` has those that haven't yet. Unless `mustFinish` is set, a
+   * reply can end the round early; see {@link onPlaceKept}.
+   */
   private round: { readonly left: Set<Contender>; readonly mustFinish: boolean } | undefined;
 
   constructor(
@@ -23,7 +26,10 @@ export class Polling implements PollTimerOwner {
     return this.deps.inbox.isUsable;
   }
 
-  /** The oldest that waits in each list is enough: if any contender has lost its place, so has that one. */
+  /**
+   * Polls with the oldest waiting contender of each list. That is enough: if the store has dropped any, it has dropped
+   * that one.
+   */
   poll(): void {
     this.contenders.find(({ isWaiting }) => isWaiting)?.sendAttempt();
     this.dedicated.find(({ isWaiting }) => isWaiting)?.sendAttempt();
@@ -38,7 +44,10 @@ export class Polling implements PollTimerOwner {
     if (this.dedicated.size > 0 || this.contenders.size > 1) this.pollAll(contender, isCertain);
   }
 
-  /** A poll also finds the lock free whenever a cooldown ends. No place was lost then, so the later ones needn't poll. */
+  /**
+   * A poll that finds the lock free suggests that the store has lost its queue, and starts a round of polls. But the
+   * end of a cooldown looks the same. This contender still has its place, so the rest of its list needn't poll.
+   */
   onPlaceKept(contender: Contender): void {
     const round = this.round;
     if (!round || round.mustFinish) return;

@@ -32,7 +32,8 @@ export class UndecidedCallers {
 
   /** There is no room, so the callers that depend on this contender wait, or are too many. */
   onHeld(contender: Contender, reply: HeldReply): void {
-    // The reply's token is the highest number issued, which is above that of every holder.
+    // Telemetry needs the holder's token. With permits, the reply's `token` is the highest number issued, and no
+    // holder's. A token is the time of the acquisition in µs, so `heldSince` gives it to within a millisecond.
     const token = (reply.heldSince ?? 0) * 1_000;
     for (const request of requestsOf(contender, () => this.represented())) {
       const waiting = this.queue.waiterCount - this.requests.size;
@@ -42,7 +43,10 @@ export class UndecidedCallers {
     }
   }
 
-  /** Sheds the callers beyond `maxWaiters`, newest first, once the outage is more than a reconnect. */
+  /**
+   * While the store is unreachable, no reply tells callers to wait, so they would pile up. This stops those beyond
+   * `maxWaiters`, newest first, once they have waited longer than a reconnect takes.
+   */
   onUnreachable(contender: Contender, error: LockUnavailableError): void {
     for (const request of requestsOf(contender, () => this.represented().toReversed())) {
       const isSurplus = !request.waitsFor && this.queue.waiterCount > request.settings.maxWaiters;

@@ -70,8 +70,9 @@ export class WaitDiagnosis {
   }
 
   /**
-   * Without replicas, the nodes take turns at a lock that none can confirm, and each sees another as its holder. A holder
-   * that has stayed for a caller's whole wait is a real one.
+   * While Redis lacks its replicas, each node acquires the lock, fails to confirm it, and releases it. A caller may
+   * then only ever see other nodes as holders, although the cause is the replicas. So report that failure, unless one
+   * holder has stayed for the caller's whole wait.
    */
   private replicaFailureFor({ key, settings, started }: LockRequest): Error | undefined {
     const hasTurned = this.turnedAt > started.monotonic;

@@ -9,7 +9,8 @@ import type { Transaction } from './transaction.js';
  * @throws LockTransactionError
  */
 export function onClientUsed(transaction: Transaction, guards?: readonly LockScope[]): void {
-  // A listener's handle guards all that the transaction sends, but must not get the emitter's reads refused.
+  // A listener may have acquired a handle inside its emitter's transaction. That handle guards all that the transaction
+  // sends, but the emitter must not be refused for it. So only the locks around the caller are checked.
   if (transaction.orm) for (const guard of guards ?? guardsOf(undefined)) refuseIfOlderSnapshot(guard, transaction);
   for (const guard of guards ?? guardsOf(transaction)) Enlistment.of(guard).onStatement(transaction, 'write');
 }

@@ -4,8 +4,9 @@ import { callerTransactions } from './context.js';
 import type { Transaction } from './transaction.js';
 
 /**
- * Passes on what the listeners of `emitAsync` return. Nest swallows their errors. If one was a refusal, the emitter must
- * not go on to a charge, since its transaction can't commit.
+ * Passes on what the listeners of `emitAsync` return. If a listener is refused in the emitter's transaction, that
+ * transaction can't commit, but Nest swallows the listener's error. So this throws it to the emitter, which might
+ * otherwise go on to charge a card.
  */
 export function withListenersRefusal(emit: () => unknown): unknown {
   const sound = callerTransactions().open.filter(({ database, orm, refusal }) => (database ?? orm) && !refusal);
@@ -15,7 +16,7 @@ export function withListenersRefusal(emit: () => unknown): unknown {
 
 async function unlessRefused(results: Promise<unknown>, transactions: readonly Transaction[]): Promise<unknown> {
   const value = await results;
-  // Only the transaction's own work is sure to handle the error. Anywhere else, it could end the process.
+  // Throw only if the transaction awaits the emitter. Otherwise, the rejection may be unhandled, and end the process.
   for (const { refusal, isSettled, awaiter } of transactions)
     if (refusal && !isSettled && isAwaitedBy(awaiter)) throw refusal;
   return value;

@@ -30,7 +30,7 @@ const RULES = {
   isAnnounced: ['adapter', 'host', 'orm', 'savepoint', 'byHand'],
   /** Only the calls that are handed its `tx` find it. */
   isFoundByTx: ['byHand'],
-  /** A `tx` that we don't know may belong to it, as a copy of its own does. */
+  /** A call inside it may be handed a `tx` that we don't know, such as a copy of the real one. That isn't refused. */
   mayOwnAnyTx: ['holdLocks', 'adapter', 'host', 'explicitTypeorm', 'orm', 'savepoint'],
   /** Its statements need a client that we hand out, so work that hasn't taken that client has sent none. */
   handsOutClient: ['host'],

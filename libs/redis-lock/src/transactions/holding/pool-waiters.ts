@@ -42,14 +42,14 @@ export class PoolWaiters {
   }
 
   /**
-   * Explains how these callers may have caused a timeout on a key. Warns if they may hold a whole pool, which a 429
-   * wouldn't show.
+   * Explains how these callers may have caused a timeout on a key. If they may hold a whole pool, it also logs a
+   * warning: over HTTP, the timeout is only a 429, and nobody would see its message.
    */
   explainTimeout(key: KeyName): TimeoutCause | undefined {
     const onKey = this.byKey.get(key.text);
     for (const database of this.byDatabase.keys()) {
       const { size: length } = this.byDatabase.of(database);
-      // The last connection may be the holder's, which can need a second one.
+      // All but one counts as full: the holder's transaction may have the last connection, and need a second one.
       if (length < (database?.poolSize ?? Infinity) - 1) continue;
       const text =
         `Transactions that wait for a lock hold ${length} of the ${database?.poolSize} connections of the database pool, so a ` +
@@ -60,7 +60,7 @@ export class PoolWaiters {
     if (!onKey) return undefined;
     const who = onKey.size === 1 ? '1 waiter is inside a transaction' : `${onKey.size} waiters are inside transactions`;
     const text = `${who}, holding database connections or rows that the holder may need. ${LOCK_FIRST}`;
-    // Other ORMs than TypeORM don't tell the size of their pool.
+    // Only TypeORM tells the size of its pool. With another ORM, any waiter inside a transaction is worth a warning.
     if ([...onKey.keys()].some(({ hidesStatements }) => hidesStatements)) {
       const message = `Lock "${key.text}": a call timed out, and the database pool may be full. ${text}`;
       this.warnings.warn('POOL_EXHAUSTED', message, { once: labelOf(key) });

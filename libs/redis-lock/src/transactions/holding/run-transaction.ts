@@ -1,4 +1,5 @@
-// Whoever opens a transaction with a callback runs it in two steps: the whole, and each attempt of its callback.
+// A transaction with a callback is wrapped twice. `runTransaction` goes around the call that opens it, and `Attempts`
+// around the callback, which a driver may run more than once.
 import { NativePromise } from '../../shared/native-promise.js';
 import { isThenable } from '../../shared/type-guards.js';
 import { runInTransaction } from './context.js';
@@ -23,7 +24,10 @@ export function runTransaction<T>(transaction: Transaction, work: () => Promise<
   return run();
 }
 
-/** The steps around a callback. They aren't on the stack while it runs, where each would take one of an error's ten frames. */
+/**
+ * What to do before and after a callback. An error's stack has only ten frames, so these are steps instead of wrappers:
+ * they aren't on the stack while the callback runs.
+ */
 export interface CallbackSteps {
   /** @returns a promise if the callback has to wait. This step is then repeated. */
   onStart(args: readonly unknown[]): Promise<void> | undefined;

@@ -1,4 +1,4 @@
-// The rules that decide which transactions keep a lock, and which can undo its work. They act on nothing.
+// The rules that decide which transactions keep a lock, and which can undo its work. They have no side effects.
 
 /** What the rules know of a transaction. `Transaction` explains each field. */
 export interface TransactionFacts {
@@ -29,7 +29,10 @@ export interface Tie<T extends TransactionFacts = TransactionFacts> {
 export interface LockFacts<T extends TransactionFacts> {
   /** Those around the call come outermost first, and the others in the order of their first use. */
   readonly ties: readonly Tie<T>[];
-  /** Whether it's a plain or write lock. What is read under one can be written after the call, as an invoice's number is. */
+  /**
+   * Whether it's a plain or write lock. Its caller may write what depends on a read under it, such as the next invoice
+   * number, after the call has returned. So a read is enough for a transaction to keep such a lock.
+   */
   readonly protectsReads: boolean;
   readonly enteredAt: number;
   /** The step of the event whose listener made the call, or 0. */
@@ -40,7 +43,10 @@ export interface LockFacts<T extends TransactionFacts> {
   readonly hasWritten: boolean;
 }
 
-/** The transactions that a lock has to outlast. The last one is the easiest for later calls to find. */
+/**
+ * The transactions that a lock has to outlast. Only one keeps it at a time, and later calls must find that one to
+ * re-enter. So the one that they find most easily comes last, and is asked first.
+ */
 export function keepersOf<T extends TransactionFacts>(lock: LockFacts<T>): T[] {
   const ties = [...lock.ties.filter(({ kind }) => kind === 'statement'), ...tiesAround(lock)];
   const keepers = ties.filter((tie) => keeps(tie, lock)).map(({ transaction }) => transaction);
@@ -53,11 +59,15 @@ function keeps(tie: Tie, lock: LockFacts<TransactionFacts>): boolean {
   if (transaction.isExplicit || use === 'change') return true;
   if (!lock.protectsReads) return false;
   if (use === 'read' || mayUseUnseen(tie, lock)) return true;
-  // It may write what the work has read on another connection.
+  // The work has only read, on another connection, such as the last invoice number. The transaction around the call may
+  // still write what depends on that read.
   return kind !== 'statement' && lock.hasStatements && !lock.hasWritten;
 }
 
-/** Whether the work may send statements in a transaction that hides them. A listener has to be handed its emitter's. */
+/**
+ * Whether the work may send statements that we can't see: it was called in the callback of a transaction that hides
+ * them. An event's listener doesn't count as using its emitter's transaction just because it runs in that callback.
+ */
 export function mayUseUnseen({ transaction, kind }: Tie, { eventStep }: { readonly eventStep: number }): boolean {
   return kind === 'callback' && transaction.hidesStatements && eventStep < transaction.beganAt;
 }
@@ -79,7 +89,8 @@ function commitsDespite(
 ): boolean {
   if (transaction.mayBeSavepoint) return false;
   if (use === 'change' || (lock.hasWritten && !transaction.hidesStatements)) return true;
-  // Work that is known to have written nothing is up to `holdLocks`.
+  // No write was seen in it, so the innermost explicit transaction decides. The exception is a `holdLocks` around one
+  // of TypeORM: there we know that the work wrote nothing, so the outcome of `holdLocks` decides.
   return transaction.isExplicit && !(transaction.database && outer.mayBeSavepoint);
 }
 
@@ -87,7 +98,11 @@ function tiesAround<T extends TransactionFacts>(lock: LockFacts<T>): Tie<T>[] {
   return lock.ties.filter((tie) => tie.kind === 'callback' || (tie.kind === 'mark' && !isWrongMark(tie, lock)));
 }
 
-/** Code that has started several transactions carries the mark of the last one, whichever of them a call uses. */
+/**
+ * Code that has started several transactions by hand carries the mark of the last one, whichever of them a call uses.
+ * So a mark is wrong if the work hasn't used its transaction, but has used another that began on that database before
+ * the call.
+ */
 function isWrongMark(mark: Tie, { ties, enteredAt }: LockFacts<TransactionFacts>): boolean {
   const isOther = ({ transaction: { database, beganAt }, use }: Tie): boolean =>
     use !== 'none' && database === mark.transaction.database && beganAt < enteredAt;

@@ -22,7 +22,10 @@ export function intercept<Self>(owner: object, name: string, interceptor: Interc
     interceptEvenMock(owner, name, interceptor);
 }
 
-/** Like {@link intercept}, for an object that won't outlive a test's spy on its class. */
+/**
+ * Like {@link intercept}, but also wraps a mock. Use it for a short-lived object such as a `tx`, where our wrapper
+ * can't outlive the test's spy.
+ */
 export function interceptEvenMock<Self>(owner: object, name: string, interceptor: Interceptor<Self>): void {
   const own = Object.getOwnPropertyDescriptor(owner, name);
   const original = (own?.value ?? Reflect.get(owner, name)) as Method | undefined;
@@ -36,7 +39,9 @@ export function interceptEvenMock<Self>(owner: object, name: string, interceptor
   );
 }
 
-/** A getter adds no frame to the stack. */
+/**
+ * The handler of the proxy. `apply` is a getter that returns the interceptor: a method would add a frame to the stack.
+ */
 class Handler<Self> {
   constructor(private readonly interceptor: Interceptor<Self>) {}
 

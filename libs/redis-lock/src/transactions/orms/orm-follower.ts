@@ -10,7 +10,9 @@ import { TraceLink } from './trace-link.js';
 
 /** Follows the transactions that the clients of one class begin. */
 export class OrmFollower {
-  /** The size of the pool is unknown, so it must not cut a listener's wait short. */
+  /**
+   * A listener's wait is shortened if the pool is nearly full. These ORMs don't tell its size, so it counts as endless.
+   */
   readonly database: Database = { poolSize: Infinity };
 
   constructor(readonly orm: OrmTransactions) {}
@@ -42,7 +44,10 @@ export class OrmFollower {
     this.follow(transaction, tx, self, args);
   }
 
-  /** Like {@link beginByHand}, for an ORM on top of another one, which must take its transaction for this one. */
+  /**
+   * Like {@link beginByHand}, for an ORM on top of another one, as MikroORM is on Kysely. The transaction is announced
+   * before `begin` runs, so that the inner ORM's interceptor doesn't create a second one.
+   */
   async openByHand(begin: () => unknown, tx: object, self: object, args: readonly unknown[]): Promise<void> {
     const announced = announcedTransaction();
     const transaction = announced ?? new ByHandTransaction(this.database);
@@ -83,7 +88,8 @@ class CallWithCallback implements CallbackSteps {
     const isInParent = parent && callerTransactions().includes(parent.transaction);
     const joined = isInParent ? parent.transaction : announcedTransaction();
     const isSavepoint = parent ?? (orm.parent && this.parentTx);
-    // With a database, a savepoint would count as a newer transaction there, whose calls can't enter its parent's locks.
+    // A savepoint gets no `database`. With one, it would count as a second transaction on that database, and its calls
+    // couldn't re-enter the locks that its parent keeps.
     this.transaction = joined ?? (isSavepoint ? new Transaction('savepoint') : new Transaction('orm', database));
     this.attempts = joined ? undefined : new Attempts(this.transaction);
   }
@@ -91,7 +97,7 @@ class CallWithCallback implements CallbackSteps {
   onStart([tx]: readonly unknown[]): Promise<void> | undefined {
     const { follower, transaction, parent } = this;
     const restart = this.attempts?.onStart();
-    // With its parent's `tx`, the call opens no savepoint.
+    // If the callback gets its parent's `tx`, the ORM has joined that transaction without a savepoint.
     if (restart || (parent && tx === this.parentTx && !this.attempts)) return restart;
     if (follower.orm.isInTransaction?.(tx as never) === false) return void transaction.end();
     if (parent && tx === this.parentTx) transaction.orm = parent;
@@ -118,7 +124,8 @@ class CallWithCallback implements CallbackSteps {
           if (this.followed?.isSavepoint) this.followed.onRolledBack();
           throw error;
         });
-    // The promise of another library keeps its class.
+    // If the ORM returns a promise of another library, the caller may use its extra methods. Its own `then` keeps the
+    // class.
     const follow = (): Promise<unknown> => outcome;
     return types.isPromise(result) ? outcome : result.then(follow, follow);
   }

@@ -60,7 +60,7 @@ export class OrmTransaction implements OrmFacts {
     if (tx === Object(tx)) this.addTx(tx as object);
   }
 
-  /** The last one for which an object has stood. */
+  /** Looks up a `tx`. If it has served several transactions, as a MongoDB session can, returns the last. */
   static of(tx: unknown): OrmTransaction | undefined {
     return byTx.get(tx as object);
   }
@@ -93,7 +93,11 @@ export class OrmTransaction implements OrmFacts {
     }
   }
 
-  /** Whether a commit at this point is the application's own, which no check has come before. */
+  /**
+   * Whether the application is calling `commit()` itself, so that the locks still have to be checked. When an ORM
+   * commits after a callback, that has been done. A transaction without a callback that was refused is always checked
+   * again.
+   */
   get commitsByHand(): boolean {
     const { transaction } = this;
     const isDoomed = transaction.isFoundByTx && transaction.refusal !== undefined;
@@ -109,22 +113,29 @@ export class OrmTransaction implements OrmFacts {
   rollBack(send: () => unknown): unknown {
     return this.inOrder(() => {
       const { transaction } = this;
-      // A second rollback would throw in the app's `catch` block, and hide why the commit was refused.
+      // We have rolled back in place of the commit, and the app's `catch` block now rolls back too. The ORM would throw
+      // for that, and hide why the commit was refused.
       if (this.isRefused) return Promise.resolve();
       const endsIt = transaction.isFoundByTx && !this.isSavepoint;
-      // A commit that the app hasn't awaited decides the outcome.
+      // The app has called `commit()` without awaiting it. That came first, so it decides the outcome.
       if (endsIt && transaction.is('committing')) return send();
       this.onRolledBack();
       return endsIt ? Promise.try(send).finally(() => transaction.end()) : send();
     });
   }
 
-  /** An app that doesn't await its commit relies on that being sent before whatever it calls next. */
+  /**
+   * A commit is delayed while its locks are checked. An app that doesn't await it still expects it to be sent before
+   * its next call, such as `endSession()`. So that call waits for the check too.
+   */
   inOrder(send: () => unknown): unknown {
     return this.verifying ? this.verifying.then(send, send) : send();
   }
 
-  /** V8 frees an entry of a `WeakMap` only in a full garbage collection if its value refers to its key. */
+  /**
+   * `beginning` refers to the `tx`, which is our key in `byTx`. V8 frees such an entry of a `WeakMap` only in a full
+   * garbage collection, so drop the reference.
+   */
   onSettled(): void {
     this.beginning = undefined;
   }

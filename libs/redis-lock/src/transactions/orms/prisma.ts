@@ -72,7 +72,7 @@ export const PRISMA_8: Orm = {
 /** Prisma generates its client into any folder of the app, so only the name of its export shows it. */
 export const GENERATED_CLIENT = { file: /(?:client|index)\.c?js$/u, exportName: 'PrismaClient' } as const;
 
-/** The files that a client is built on. They don't lead to it. */
+/** The files that a client is built on. They show that Prisma is loaded, but don't export the client's class. */
 const RUNTIME_FILE = /@prisma.client.runtime.(?:client|library)\.js$/u;
 const RUNTIMES: readonly PackageFiles[] = [
   { name: '@prisma/client', files: ['runtime/library.mjs'] },
@@ -83,7 +83,10 @@ export function isPrismaLoaded(): boolean {
   return loadedExports(RUNTIME_FILE).length > 0 || RUNTIMES.some((each) => importedExports(each).length > 0);
 }
 
-/** Whether a value is a proxy of a client, or with a depth of 0 has one in a field. Only `inspect` runs none of its traps. */
+/**
+ * Whether a value is a proxy of a client, or with a depth of 0 has one in a field. The value may be any proxy of the
+ * app, whose traps can have side effects. So this uses `inspect`, which runs none of them.
+ */
 export function showsPrisma(value: object, depth: -1 | 0 = -1): boolean {
   return (
     types.isProxy(value) && /\bPrismaClient\]/u.test(inspect(value, { depth, customInspect: false, colors: false }))

@@ -2,9 +2,10 @@ import { NativePromise } from '../../shared/native-promise.js';
 import { isThenable } from '../../shared/type-guards.js';
 
 /**
- * Leads the async stack trace of a callback straight to the caller of the method that runs it. The trace then shows who
- * awaits a nested call even with Knex, which would end it. And our one frame takes the place of the method's, so an
- * error's ten frames still reach as far.
+ * A nested call may re-enter a lock only if its async stack trace shows that the holder awaits it. Knex cuts that trace
+ * at a transaction's callback. This class links the callback's promise to the caller's, so that V8 continues the trace
+ * in the code that awaits `transaction()`. The trace skips the ORM's method, so our wrapper costs an error none of its
+ * ten frames.
  */
 export class TraceLink {
   private resolve!: (value: unknown) => void;
@@ -18,7 +19,9 @@ export class TraceLink {
   from(result: unknown): unknown {
     if (!isThenable(result)) return result;
     return new NativePromise((pass, fail) => {
-      // V8 follows a promise's only handler to the promise that it would resolve. This one never does.
+      // To build a trace, V8 follows a promise's only handler to the promise that it would resolve. So the chain ends
+      // in the caller's promise. But it must stall before that, because only the ORM's method may settle it, after the
+      // commit.
       const never = new NativePromise(() => undefined);
       const handOn = (settle: typeof fail) => (outcome: unknown) => (settle(outcome), never);
       void NativePromise.resolve(result).then(handOn(pass), handOn(fail)).then(this.resolve);

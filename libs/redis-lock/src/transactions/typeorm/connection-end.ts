@@ -7,8 +7,8 @@ import type { QueryRunnerLike } from './typeorm-types.js';
 const lastTransactions = new WeakMap<object, Transaction>();
 
 /**
- * Ends a transaction with its connection. No hook reports that the database has closed that of a forgotten runner, whose
- * locks would be renewed forever. Never rejects.
+ * Ends a transaction when its connection closes. If the app forgets a runner and the database closes its connection,
+ * TypeORM calls no hook, and the transaction's locks would be renewed forever. Never rejects.
  */
 export async function endWithConnection(runner: QueryRunnerLike, transaction: Transaction): Promise<void> {
   const connection = await runner.connect().catch(() => undefined);
@@ -23,6 +23,6 @@ function endLastTransactionWith(connection: EventEmitter): void {
     // The reply to a `COMMIT` may have arrived in the same packet, and its hook must come first.
     if (transaction?.isOpen) void time.pause(1).then(async () => transaction.end());
   };
-  // A listener for `error` would count as handling it.
+  // `errorMonitor` only observes. A listener for `error` would swallow an error that nobody else handles.
   connection.once('end', end).once(errorMonitor, end);
 }

@@ -29,7 +29,7 @@ export function assertSeesPreviousCall(
 
 /** Whether a transaction's snapshot may miss what another holder of the lock has committed. */
 export function mayMissChanges(scope: LockScope, snapshot: Snapshot, transaction: Transaction): boolean {
-  // A handle sets no context, so only the time shows what was under it.
+  // A handle isn't in the async context, so the snapshot doesn't list it. Compare when each was taken instead.
   if (!scope.parent && !scope.isCall) return snapshot.takenAt < scope.enteredAt;
   if (!scope.parent) return transaction.beganAt < scope.enteredAt && !snapshot.holds.includes(scope.hold);
   const previous = previousCall(scope);
@@ -37,7 +37,10 @@ export function mayMissChanges(scope: LockScope, snapshot: Snapshot, transaction
   return isChanged || mayMissChanges(scope.parent, snapshot, transaction);
 }
 
-/** A transaction sees what a call has written in it. One that the call has only started, as a listener's, misses the rest. */
+/**
+ * Whether a transaction sees all changes of a call that has taken part in it. It may not if it began during the call,
+ * as a listener's does, and the call has also committed something outside it.
+ */
 function isSeenBy(call: Enlistment, transaction: Transaction): boolean {
   return call.isIn(transaction) && !(transaction.beganAt > call.scope.enteredAt && call.hasCommitted);
 }

@@ -23,7 +23,8 @@ export function enlistStatement(
   if (guards.length === 0) return guards;
   if (!isSelect) transaction?.written.add(writtenTable(sql));
   if (transaction) {
-    // A stranger's statement only happens to run in this transaction, and its next call couldn't re-enter the lock.
+    // With SQLite, all callers share one runner, so a statement can land in another caller's transaction. That
+    // transaction must not keep the lock: this caller is outside it, and its next call couldn't re-enter.
     const isInside = callerTransactions().open.includes(transaction);
     if (!isInside && !isExplicit && (transaction.isShared ??= database.isShared(runner))) return [];
   }

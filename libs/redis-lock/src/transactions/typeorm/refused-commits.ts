@@ -12,7 +12,10 @@ export class RefusedCommits {
     private readonly endUncommitted: (runner: QueryRunnerLike) => Promise<void> | undefined,
   ) {}
 
-  /** The rollback waits for the runner's release, because the application's own would fail after it. */
+  /**
+   * Refuses a commit. We roll back only when the runner is released, because the application usually does that in its
+   * `catch` block, which would fail if we had done it first.
+   */
   refuse(runner: QueryRunnerLike, current: RunnerTransaction, error: unknown): never {
     current.isRefused = true;
     this.wrapRunner(runner);
@@ -38,7 +41,8 @@ export class RefusedCommits {
     };
     const dispose = runner[Symbol.asyncDispose]?.bind(runner);
     if (!dispose) return;
-    // Disposing commits past all savepoints, which looks to the hooks as if it left only one of them.
+    // `await using` makes TypeORM commit the whole transaction, even with savepoints open. The hooks would take that
+    // for the end of one savepoint, and not check the locks with the store.
     runner[Symbol.asyncDispose] = (): Promise<void> => {
       const current = this.open.get(runner);
       if (current?.depth) current.depth = 1;

@@ -10,10 +10,16 @@ import type { RunnerTransaction, Sender } from './runner-transaction.js';
 /** The key of a transaction's own work among its senders. Listeners have the step of their event. */
 const OWN_WORK = 0;
 
-/** The calls under which a stale read was tried, by sender. They may have taken its error for "not found". */
+/**
+ * The calls under which a stale read was tried, by sender. Such a call may catch the error, take it for "not found",
+ * and insert a row. So its later writes are refused too.
+ */
 const staleCalls = new WeakMap<LockScope, Map<number, Error>>();
 
-/** Whether a lock guards what the caller reads in a transaction. A listener's handle doesn't guard its emitter. */
+/**
+ * Whether a lock guards what the caller reads in a transaction. A listener's handle guards all that its emitter's
+ * transaction sends, but the emitter's own reads must not be refused for it.
+ */
 export function guardsCaller(guard: LockScope, transaction: RunnerTransaction): boolean {
   return isListenerIn(transaction) || (Enlistment.find(guard)?.eventStep ?? 0) < transaction.beganAt;
 }
@@ -27,12 +33,14 @@ export function onStaleRead(guard: LockScope, transaction: RunnerTransaction, be
   const isListener = isListenerIn(transaction);
   const throws = !isListener && !seemsUnawaited(guard, transaction);
   const refusal = staleReadError(guard, throws, isListener, beganIn);
-  // A listener without a lock of its own inherits its emitter's, whose own writes must still pass.
+  // A listener without a lock of its own reads under its emitter's. The refusal is noted for that listener alone, so
+  // that the emitter's writes still pass.
   const reader = isListener && guard.enteredAt < eventStep() ? eventStep() : OWN_WORK;
   staleCalls.getOrInsertComputed(guard, () => new Map()).set(reader, refusal);
   if (throws) throw transaction.refuse(refusal);
   senderIn(transaction).refusal = refusal;
-  // The emitter may write what the listener hands back.
+  // The event carries a callback, through which the listener may pass on what it has read. So refuse the emitter's
+  // writes too.
   if (currentEvent()?.hasCallback) senderIn(transaction, OWN_WORK).refusal = refusal;
 }
 
@@ -46,7 +54,8 @@ export function onWrite(transaction: RunnerTransaction | undefined): void {
     return;
   }
   const steps = currentEvent()?.steps ?? [];
-  // A listener's own transaction takes a snapshot of its own.
+  // Outside a transaction, a write is refused if a listener on the way here has read stale rows. Inside one, only that
+  // listener's reads in the same transaction count (see below), because a new transaction has a new snapshot.
   const readers = transaction ? [OWN_WORK] : [OWN_WORK, ...steps];
   const ofCall = rowGuardsOf()
     .map((call) => refusalOf(call, readers))
@@ -55,14 +64,15 @@ export function onWrite(transaction: RunnerTransaction | undefined): void {
     if (ofCall) throw ofCall;
     return;
   }
-  // The work may have awaited the read unseen, and passed its result on.
+  // A stale read passes if its call seems unawaited, but a stack trace can miss an `await`. The transaction's work may
+  // have the result after all, so nothing more may be written or committed.
   const ofWork = transaction.refusal ?? transaction.senders.get(OWN_WORK)?.refusal;
   if (ofWork) throw transaction.refuse(ofWork);
   const sender = senderIn(transaction);
-  // A listener may have passed its result on in an event.
+  // A listener may have passed a stale row on in another event, so the listeners that led to this one count too.
   const chain = [sender, ...steps.flatMap((step) => transaction.senders.get(step) ?? [])];
   const refusal = ofCall ?? chain.find((each) => each.refusal)?.refusal;
-  // Half of their writes must not commit.
+  // If these senders have written before, refusing only this write would commit half of their work.
   if (refusal && chain.some(({ hasWritten }) => hasWritten)) transaction.refuse(refusal);
   if (refusal) throw refusal;
   sender.hasWritten = true;
@@ -76,7 +86,8 @@ function isUnguarded(transaction: RunnerTransaction | undefined): boolean {
 
 function refusalOf(call: LockScope, readers: readonly number[]): Error | undefined {
   const stale = readers.map((reader) => staleCalls.get(call)?.get(reader)).find(Boolean);
-  // A parallel call goes on after its transaction has been refused and rolled back. Its write would commit by itself.
+  // One of two parallel calls is refused, and their transaction is rolled back. The other call goes on, and its write
+  // would now commit by itself, so it's refused too.
   const used = Enlistment.find(call)?.footprint.used;
   return stale ?? used?.find(({ refusal, beganAt }) => refusal && beganAt < call.enteredAt)?.refusal;
 }
