@@ -1,3 +1,4 @@
+import { loadedFiles } from '../shared/loaded-exports.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
 import { activateInterceptors } from './orms/intercept.js';
 import { watchFields, watchLoadedOrms, watchOrm } from './orms/watch-orms.js';
@@ -37,6 +38,7 @@ function watchClient(client: unknown): boolean {
 /** Watches TypeORM and the other ORMs, as far as the app has loaded them. */
 export function watchLoaded(): void {
   activateInterceptors();
-  watchLoadedTypeorm();
-  watchLoadedOrms();
+  const loaded = loadedFiles();
+  watchLoadedTypeorm(loaded);
+  watchLoadedOrms(loaded);
 }

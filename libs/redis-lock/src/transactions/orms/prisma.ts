@@ -27,7 +27,7 @@ export const PRISMA: Orm = {
   classes: [
     {
       // An app may have bound `$transaction` before the startup. That method looks this one up at each call.
-      own: ['_transactionWithCallback', ...MEMBERS],
+      own: [...MEMBERS, '_transactionWithCallback'],
       watch: (owner, { withCallback }) =>
         intercept(owner, '_transactionWithCallback', (original, self: object, [given]) => {
           const { callback, options } = given as Record<string, unknown>;
@@ -70,7 +70,7 @@ export const PRISMA_8: Orm = {
 };
 
 /** Prisma generates its client into any folder of the app, so only the name of its export shows it. */
-export const GENERATED_CLIENT = { file: /(?:client|index)\.c?js$/u, exportName: 'PrismaClient' } as const;
+export const GENERATED_CLIENT = { file: /[\\/](?:client|index)\.c?js$/u, exportName: 'PrismaClient' } as const;
 
 /** The files that a client is built on. They don't lead to it. */
 const RUNTIME_FILE = /@prisma.client.runtime.(?:client|library)\.js$/u;
