@@ -73,6 +73,11 @@ const PARTS: Record<string, () => Promise<unknown>> = {
     );
   },
 
+  async startup() {
+    const { withoutMs, ratio } = await measure('startup.ts');
+    await writeTable('node bench/startup.ts', [[rounded(withoutMs), ratio.toFixed(2)]]);
+  },
+
   async sentences() {
     process.stdout.write('Compare these with the sentences under "Scheduled tasks" and "Load time":\n');
     for (const script of ['idle-tasks.ts', 'watchdog-thread.ts'])

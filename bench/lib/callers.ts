@@ -2,6 +2,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { LockUser } from '../competitors/index.ts';
 import { Exclusion } from './exclusion.ts';
 
+/** The work of a holder that does I/O, in ms. Without work, local hand-overs would replace most commands. */
+export const WORK_MS = 1;
+
 /** By the clock that all processes of the machine share. */
 const machineMs = () => Number(process.hrtime.bigint()) / 1e6;
 

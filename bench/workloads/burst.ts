@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { LockUser } from '../competitors/index.ts';
+import { WORK_MS } from '../lib/callers.ts';
 import { Exclusion } from '../lib/exclusion.ts';
 import { measure } from '../lib/measure.ts';
 import { waitsOf } from '../lib/numbers.ts';
@@ -7,7 +8,7 @@ import type { Workload } from './index.ts';
 import { waiting } from './takes.ts';
 
 /** All callers want the same key at once, each of them once. */
-async function burst(user: LockUser, key: string, count: number, cutOffMs: number) {
+async function burst(user: LockUser, key: string, count: number, holdMs: number, cutOffMs: number) {
   const exclusion = new Exclusion(1);
   const started = performance.now();
   const waits: number[] = [];
@@ -23,7 +24,8 @@ async function burst(user: LockUser, key: string, count: number, cutOffMs: numbe
     }
     if (!over) waits.push(performance.now() - started);
     exclusion.enter(key, 1);
-    await Promise.resolve(); // without it a second holder could never be seen
+    // Without a turn of the microtask queue, a second holder could never be seen.
+    await (holdMs > 0 ? delay(holdMs) : Promise.resolve());
     exclusion.leave(key, 1);
     await release();
   };
@@ -44,25 +46,27 @@ function burstOf(
   count: number,
   {
     retryMs,
+    holdMs = 0,
   }: {
     /** Shorter is better here: nobody comes back. */
     retryMs: number;
+    holdMs?: number;
   },
 ): Workload {
   return {
     name: `burst-${count}`,
-    title: `${count.toLocaleString('en')} callers of one process on one key, once each`,
+    title: `${count.toLocaleString('en')} callers of one process on one key, once each, held ${holdMs} ms`,
     takes: waiting,
     retryMs,
     async run({ open, counters, seconds, cutOffMs }) {
       const user = await open();
       const warm = performance.now() + 300;
-      for (let turn = 0; performance.now() < warm; turn++) await burst(user, `warm-up:${turn}`, 50, cutOffMs);
+      for (let turn = 0; performance.now() < warm; turn++) await burst(user, `warm-up:${turn}`, 50, holdMs, cutOffMs);
       const done: Awaited<ReturnType<typeof burst>>[] = [];
       const result = await measure(counters, async () => {
         const started = performance.now();
         for (let turn = 0; performance.now() - started < 1_000 * seconds && !done.at(-1)?.cut; turn++) {
-          done.push(await burst(user, `key:${turn}`, count, cutOffMs));
+          done.push(await burst(user, `key:${turn}`, count, holdMs, cutOffMs));
         }
         return { ops: done.reduce((sum, { waits }) => sum + waits.length, 0) };
       });
@@ -81,5 +85,5 @@ function burstOf(
   };
 }
 
-export const burst200 = burstOf(200, { retryMs: 5 });
+export const burst200 = burstOf(200, { retryMs: 5, holdMs: WORK_MS });
 export const burst1000 = burstOf(1_000, { retryMs: 10 });

@@ -6,7 +6,7 @@ import { burst1000, burst200 } from './burst.ts';
 import { fairWorkloads } from './fair.ts';
 import { decorated } from './decorated.ts';
 import { memory } from './memory.ts';
-import { ownKeys, ownKeys8, ownKeysCluster, ownKeysNodes, ownKeysSemaphore, single } from './own-keys.ts';
+import { ownKeys, ownKeys8, ownKeysCluster, ownKeysHeld, ownKeysNodes, ownKeysSemaphore, single } from './own-keys.ts';
 import { nodes } from './nodes.ts';
 import { distantProcesses, distantWorkers, processes, readWrite, semaphore } from './processes.ts';
 import { sharedKeysWorkloads } from './shared-keys.ts';
@@ -68,6 +68,7 @@ export const workloads: Workload[] = [
   single,
   ownKeys8,
   ownKeys,
+  ownKeysHeld,
   ownKeysSemaphore,
   ownKeysCluster,
   ownKeysNodes,

@@ -1,5 +1,5 @@
 import { startCluster } from '../../testkit/topologies/index.ts';
-import { Callers } from '../lib/callers.ts';
+import { Callers, WORK_MS } from '../lib/callers.ts';
 import { measure } from '../lib/measure.ts';
 import { waitsOf } from '../lib/numbers.ts';
 import type { RoundContext, Workload } from './index.ts';
@@ -9,17 +9,17 @@ import { isOwn, locks } from './takes.ts';
 /**
  * Callers of one process that never have to wait for each other.
  *
- * @param limit how many callers of a key may be inside
+ * @param options how many callers of a key may be inside, and for how long
  */
 export async function onFreeKeys(
   { open, counters, repeat }: RoundContext,
   count: number,
   keyOf: (caller: number, turn: number) => string,
-  limit = 1,
+  { limit = 1, holdMs = 0 }: { limit?: number; holdMs?: number } = {},
 ) {
   const user = await open();
   return repeat(3_000, async (ms) => {
-    const callers = new Callers(user, 0, limit);
+    const callers = new Callers(user, holdMs, limit);
     const result = await measure(counters, async () => {
       callers.start(count, keyOf);
       await callers.record(ms);
@@ -55,10 +55,18 @@ export const ownKeys8: Workload = {
   run: (context) => onFreeKeys(context, 8, (caller) => `key:${caller}`),
 };
 
+export const ownKeysHeld: Workload = {
+  name: 'own-keys-held',
+  title: `${ownKeys.title}, held ${WORK_MS} ms`,
+  takes: locks,
+  staysWarm: true,
+  run: (context) => onFreeKeys(context, 64, (caller) => `key:${caller}`, { holdMs: WORK_MS }),
+};
+
 export const ownKeysSemaphore: Workload = {
-  ...ownKeys,
+  ...ownKeysHeld,
   name: 'own-keys-semaphore',
-  title: '64 callers of one process, each on a semaphore of its own',
+  title: `64 callers of one process, each on a semaphore of its own, held ${WORK_MS} ms`,
   takes: ({ group }) => group === 'semaphore',
 };
 

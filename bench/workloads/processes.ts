@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Callers } from '../lib/callers.ts';
+import { Callers, WORK_MS } from '../lib/callers.ts';
 import { checkNoOverlap } from '../lib/exclusion.ts';
 import { measure, ownCpuMs } from '../lib/measure.ts';
 import { waitsOf } from '../lib/numbers.ts';
@@ -69,7 +69,7 @@ function contended(
       }),
     async worker({ open }, { send, told }) {
       send('started');
-      const callers = new Callers(await open({}, String(await told('url'))), 1, limit);
+      const callers = new Callers(await open({}, String(await told('url'))), WORK_MS, limit);
       // Otherwise V8 may collect what loading the modules left in the middle of the round, in all processes at once.
       globalThis.gc?.();
       send('ready');

@@ -1,4 +1,4 @@
-import { Callers } from '../lib/callers.ts';
+import { Callers, WORK_MS } from '../lib/callers.ts';
 import { measure } from '../lib/measure.ts';
 import { waitsOf } from '../lib/numbers.ts';
 import type { RoundContext, Workload } from './index.ts';
@@ -9,8 +9,9 @@ export async function sustain(
   { open, counters, seconds, quick }: RoundContext,
   count: number,
   keyOf: (caller: number, turn: number) => string,
+  holdMs = 0,
 ) {
-  const callers = new Callers(await open());
+  const callers = new Callers(await open(), holdMs);
   callers.start(count, keyOf);
   await callers.during(quick ? 200 : 1_000); // the compiler of the engine has to see the code first
   // And the first requests of all callers have to be over: they belong to nothing that is counted.
@@ -21,15 +22,15 @@ export async function sustain(
 }
 
 /** @param retryMs longer is better here: who has just released takes the lock again, and the others disturb */
-function onOneKey(count: number, retryMs: number): Workload {
+function onOneKey(count: number, retryMs: number, holdMs = 0): Workload {
   return {
     name: `sustained-${count}`,
-    title: `${count.toLocaleString('en')} callers of one process on one key, again and again`,
+    title: `${count.toLocaleString('en')} callers of one process on one key, again and again, held ${holdMs} ms`,
     takes: waiting,
     retryMs,
-    run: (context) => sustain(context, count, () => 'key'),
+    run: (context) => sustain(context, count, () => 'key', holdMs),
   };
 }
 
-export const sustained200 = onOneKey(200, 20);
+export const sustained200 = onOneKey(200, 20, WORK_MS);
 export const sustained1000 = onOneKey(1_000, 100);

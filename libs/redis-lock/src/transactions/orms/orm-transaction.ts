@@ -22,7 +22,6 @@ export interface OrmTransactions<Self = never, Tx = never> {
 
 /** The call of an ORM that has begun a transaction or savepoint. */
 export interface Beginning {
-  readonly orm: OrmTransactions;
   readonly tx: unknown;
   readonly self: object;
   readonly args: readonly unknown[];
@@ -51,15 +50,17 @@ export class OrmTransaction implements OrmFacts {
   /** @param parent the one in which it's a savepoint. */
   constructor(
     readonly transaction: Transaction,
-    readonly beginning: Beginning,
+    private readonly orm: OrmTransactions,
+    public beginning: Beginning | undefined,
     readonly parent?: OrmTransaction,
   ) {
     if (!this.isSavepoint) transaction.orm = this;
     // A test's fake may pass no `tx`.
-    if (beginning.tx === Object(beginning.tx)) this.addTx(beginning.tx as object);
+    const tx = beginning?.tx;
+    if (tx === Object(tx)) this.addTx(tx as object);
   }
 
-  /** The last one for which an object has stood. */
+  /** Looks up a `tx`. If it has served several transactions, as a MongoDB session can, returns the last. */
   static of(tx: unknown): OrmTransaction | undefined {
     return byTx.get(tx as object);
   }
@@ -78,21 +79,25 @@ export class OrmTransaction implements OrmFacts {
   }
 
   get defersWrites(): boolean {
-    return this.beginning.orm.defersWrites === true;
+    return this.orm.defersWrites === true;
   }
 
   get mysql(): MysqlTransaction | undefined {
     if (this.parent || this.transaction.mayBeSavepoint) return this.parent?.mysql;
-    const { orm, tx, self, args } = this.beginning;
+    const { tx, self, args } = this.beginning ?? {};
     try {
-      return orm.mysql?.(tx as never, self as never, args as never);
+      return this.orm.mysql?.(tx as never, self as never, args as never);
     } catch {
       // It's a test's fake, or an unknown version of the ORM.
       return undefined;
     }
   }
 
-  /** Whether a commit at this point is the application's own, which no check has come before. */
+  /**
+   * Whether the application is calling `commit()` itself, so that the locks still have to be checked. When an ORM
+   * commits after a callback, that has been done. A transaction without a callback that was refused is always checked
+   * again.
+   */
   get commitsByHand(): boolean {
     const { transaction } = this;
     const isDoomed = transaction.isFoundByTx && transaction.refusal !== undefined;
@@ -108,19 +113,31 @@ export class OrmTransaction implements OrmFacts {
   rollBack(send: () => unknown): unknown {
     return this.inOrder(() => {
       const { transaction } = this;
-      // A second rollback would throw in the app's `catch` block, and hide why the commit was refused.
+      // We have rolled back in place of the commit, and the app's `catch` block now rolls back too. The ORM would throw
+      // for that, and hide why the commit was refused.
       if (this.isRefused) return Promise.resolve();
       const endsIt = transaction.isFoundByTx && !this.isSavepoint;
-      // A commit that the app hasn't awaited decides the outcome.
+      // The app has called `commit()` without awaiting it. That came first, so it decides the outcome.
       if (endsIt && transaction.is('committing')) return send();
       this.onRolledBack();
       return endsIt ? Promise.try(send).finally(() => transaction.end()) : send();
     });
   }
 
-  /** An app that doesn't await its commit relies on that being sent before whatever it calls next. */
+  /**
+   * A commit is delayed while its locks are checked. An app that doesn't await it still expects it to be sent before
+   * its next call, such as `endSession()`. So that call waits for the check too.
+   */
   inOrder(send: () => unknown): unknown {
     return this.verifying ? this.verifying.then(send, send) : send();
+  }
+
+  /**
+   * `beginning` refers to the `tx`, which is our key in `byTx`. V8 frees such an entry of a `WeakMap` only in a full
+   * garbage collection, so drop the reference.
+   */
+  onSettled(): void {
+    this.beginning = undefined;
   }
 
   onCommitted(): void {
