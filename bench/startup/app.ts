@@ -3,7 +3,7 @@
 import 'reflect-metadata';
 import { createRequire } from 'node:module';
 import { runInThisContext } from 'node:vm';
-import { Injectable, Module, type ModuleMetadata } from '@nestjs/common';
+import { Injectable, Module, type ModuleMetadata, type Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { CronLocked, Locked, RedisLockModule } from 'nestjs-redis-lock';
@@ -16,7 +16,7 @@ const LOADED_FILES = 10_000;
 const [, , url] = process.argv;
 
 /** @param decorators the first is on top */
-function decorate({ prototype }: any, name: string, ...decorators: MethodDecorator[]) {
+function decorate({ prototype }: Function, name: string, ...decorators: MethodDecorator[]) {
   const descriptor = Object.getOwnPropertyDescriptor(prototype, name);
   Object.defineProperty(prototype, name, Reflect.decorate(decorators, prototype, name, descriptor));
 }
@@ -50,7 +50,7 @@ for (let file = 0; file < LOADED_FILES; file++)
   Reflect.set(cache, `/app/node_modules/package-${file % 300}/dist/cjs/folder/file-${file}.js`, { exports: {} });
 
 const features = Array.from({ length: MODULES }, (_, module) => {
-  const providers: any[] = [];
+  const providers: Type[] = [];
   for (let at = 0; at < PROVIDERS_PER_MODULE; at++)
     providers.push(createProvider(module * PROVIDERS_PER_MODULE + at, providers.slice(-5)));
   return createModule({ providers });
