@@ -1,6 +1,7 @@
 // One round of one competitor, in a process of its own: neither its heap nor what the compiler has learned of the
 // others' code may make a difference. Started by start-child.ts.
 import { once } from 'node:events';
+import { flushCompileCache } from 'node:module';
 import { competitors } from '../competitors/index.ts';
 import { UnavailableError } from '../competitors/unavailable.ts';
 import { workloads, type RoundContext } from '../workloads/index.ts';
@@ -9,6 +10,9 @@ import type { RoundResult } from './measure.ts';
 import { RedisCounters } from './redis-counters.ts';
 import type { Job } from './start-child.ts';
 import { Workers, workerSide } from './workers.ts';
+
+// Node would write its cache at the exit, but this process is usually killed.
+flushCompileCache();
 
 // They end with the benchmark, however that ends.
 process.on('disconnect', () => process.exit(1));

@@ -1,5 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { COMPILE_CACHE } from '../../testkit/compile-cache.ts';
 
 /** What a process of the benchmark is to do. */
 export interface Job {
@@ -34,6 +35,7 @@ export function startChild(job: Job) {
   const child = fork(script, [JSON.stringify(job)], {
     // V8 shrinks the heap of a process that idles while the others warm up, and that process then stays slower.
     execArgv: ['--expose-gc', '--no-memory-reducer'],
+    env: { ...process.env, ...COMPILE_CACHE },
     serialization: 'advanced', // typed arrays
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { COMPILE_CACHE } from '../../testkit/compile-cache.ts';
 import { clock } from '../../testkit/history/critical-section.ts';
 import { holdsOf } from '../../testkit/history/history.ts';
 import type { Paid } from '../../testkit/history/payments.ts';
@@ -26,7 +27,8 @@ class Worker {
 
   /** @param config see testkit/history/worker.ts */
   constructor(config: object) {
-    this.child = spawn(process.execPath, [SCRIPT, JSON.stringify(config)], { stdio: ['pipe', 'pipe', 'pipe'] });
+    const env = { ...process.env, ...(!Reflect.get(config, 'library') && COMPILE_CACHE) };
+    this.child = spawn(process.execPath, [SCRIPT, JSON.stringify(config)], { env });
     // The child exits by itself when this process dies, unless the child is paused at that moment.
     const janitor = new Janitor();
     janitor.watch(this.child.pid);

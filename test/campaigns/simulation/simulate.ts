@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Figure } from '../../../testkit/campaign/figures.ts';
+import { COMPILE_CACHE } from '../../../testkit/compile-cache.ts';
 import { IS_FULL_RUN } from '../../../testkit/full-run.mjs';
 
 const SCRIPT = fileURLToPath(new URL('../../../scripts/simulate/index.ts', import.meta.url));
@@ -15,7 +16,7 @@ export interface Outcome {
 
 /** Runs the program as `npm run simulate` does. */
 export async function simulate(...args: string[]): Promise<Outcome> {
-  const options = { env: { ...process.env, NODE_OPTIONS: '' } };
+  const options = { env: { ...process.env, NODE_OPTIONS: '', ...(!args.includes('--library') && COMPILE_CACHE) } };
   return new Promise((resolve) => {
     execFile(process.execPath, ['--max-semi-space-size=64', SCRIPT, ...args], options, (error, out, err) => {
       const { figures = [] } = args.includes('--json') && out ? (JSON.parse(out) as { figures: Figure[] }) : {};
