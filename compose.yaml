@@ -5,7 +5,7 @@
 #   ADMIN_PASSWORD=secret docker compose --profile nodes up -d --wait
 services:
   redis:
-    image: redis:7
+    image: redis:8
     command: redis-server --save "" --appendonly no --maxmemory-policy noeviction
     ports: ['127.0.0.1:16379:6379']
     healthcheck:
@@ -13,7 +13,7 @@ services:
       interval: 1s
       retries: 30
   mariadb:
-    image: mariadb:10.11
+    image: mariadb:13
     environment:
       MARIADB_ALLOW_EMPTY_ROOT_PASSWORD: '1'
       MARIADB_DATABASE: flash_sale
