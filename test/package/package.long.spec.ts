@@ -101,6 +101,26 @@ describe('The built package', () => {
       expect(await evaluate(['--no-warnings', '--input-type=module'], source)).toEqual(oneOfEach);
     });
 
+    test.each(['require', 'import'])('%s names the version that it needs if @nestjs/common is 10', async (how) => {
+      // The package gets today's module without the class that came with Nest 11.
+      const source = `(async () => {
+        const names = Object.keys(await import('@nestjs/common')).filter((name) => name !== 'IntrinsicException');
+        const dist = require('node:url').pathToFileURL('dist/').href;
+        const url = new URL('../nest-10.mjs', dist).href;
+        const source = 'export { ' + names.join() + ' } from "@nestjs/common";';
+        require('node:module').registerHooks({
+          resolve: (name, context, next) =>
+            name === '@nestjs/common' && context.parentURL.startsWith(dist) ? { url, shortCircuit: true } : next(name, context),
+          load: (wanted, context, next) =>
+            wanted === url ? { format: 'module', source, shortCircuit: true } : next(wanted, context),
+        });
+        await ${how}('nestjs-redis-lock');
+      })().catch(({ message }) => console.log(JSON.stringify(message)))`;
+      expect(await evaluate(['--no-warnings', '--input-type=commonjs'], source)).toMatch(
+        /^nestjs-redis-lock needs @nestjs\/common 11 or 12, .*npm ls @nestjs\/common/,
+      );
+    });
+
     // Loading ES modules makes Node scan their CommonJS peers, which is slow.
     test('require alone loads no ES module of the package', async () => {
       const source = `
