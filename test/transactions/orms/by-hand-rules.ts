@@ -2,6 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { Controller, Post, Req, type CallHandler, type ExecutionContext } from '@nestjs/common';
 import { holdLocks, LockedHandler, LockLostError } from 'nestjs-redis-lock';
 import { from, lastValueFrom } from 'rxjs';
+import { deferred } from '../../support/wait-for.js';
 import { upTo } from '../support/database.js';
 import { Declined } from '../support/openers.js';
 import { byHand, decline, elsewhere, type Node, type OrmFixture } from './orm-fixture.js';
@@ -97,6 +98,25 @@ export function describeByHand(orms: OrmFixture): void {
       expect(await nest.lockedKeys()).toEqual(['invoice']);
       await commit();
       expect([await tables.numbers(), await nest.lockedKeys()]).toEqual([[1, 2], []]);
+    });
+
+    test('under a lock takes turns with a parallel one', async () => {
+      const node = await orms.node();
+      await node.service.locked(async () =>
+        Promise.all(upTo(3).map(async () => byHand(node.orm, async (tx) => addInvoice(node, tx)))),
+      );
+      expect(await tables.numbers()).toEqual([1, 2, 3]);
+    });
+
+    test('lets in a listener that is handed it', async () => {
+      const node = await orms.node({ wait: '5s' });
+      const heard = deferred<unknown>();
+      node.events.on('paid', (tx) => heard.resolve(addInvoice(node, tx)));
+      await byHand(node.orm, async (tx) => [
+        await node.service.locked(() => node.events.emit('paid', tx), tx),
+        await heard.promise,
+      ]);
+      expect(await tables.numbers()).toEqual([1]);
     });
 
     test('makes a call that is not handed it wait, unless it is inside holdLocks', async () => {

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
+import { rejection } from '../../support/outcomes.js';
 import { describeWithMariadb, describeWithRedis } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { DatabaseFixture } from '../support/database.js';
@@ -16,11 +17,11 @@ describeWithRedis('Drizzle', () => {
     describeSavepoints(orms);
     describeOldSnapshots(orms);
 
-    test('a call that times out inside a transaction points the log at the pool', async () => {
+    test('calls that time out inside transactions point the log at the pool', async () => {
       const { orm, service } = await orms.node({ wait: '2s' });
       await fixture.lockElsewhere('invoice');
-      const waiting = orm.transaction(async () => service.locked(() => 1));
-      await expect(waiting).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
+      const wait = async () => rejection(orm.transaction(async () => service.locked(() => 1)));
+      expect(await Promise.all([wait(), wait()])).toMatchObject([{ code: 'LOCK_TIMEOUT' }, { code: 'LOCK_TIMEOUT' }]);
       expect(fixture.logs.of('warn')).toEqual([
         expect.stringMatching(/^\[POOL_EXHAUSTED].*pool may be full.*before the/),
       ]);

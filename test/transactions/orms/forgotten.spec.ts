@@ -1,6 +1,6 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { Test } from '@nestjs/testing';
-import { Idempotent, Locked, RedisLockModule, watchTransactions } from 'nestjs-redis-lock';
+import { Idempotent, Locked, LockService, RedisLockModule, watchTransactions } from 'nestjs-redis-lock';
 import { attachLocks } from 'nestjs-redis-lock/testing';
 import { MemoryFixture } from '../../support/memory-fixture.js';
 import { advanceUntilSettled } from '../../support/no-time.js';
@@ -135,11 +135,29 @@ describe('A transaction without a callback', () => {
     expect(Date.now() - began).toBeLessThan(400);
   });
 
+  test('leaves a shutdown waiting for the call that holds its key, once it has committed', async () => {
+    const session = watchTransactions(new Session());
+    const order: string[] = [];
+    const hook = { provide: 'hook', useValue: { beforeApplicationShutdown: () => order.push('hook') } };
+    const imports = [RedisLockModule.forRoot({ store: 'memory' })];
+    const app = await (await Test.createTestingModule({ imports, providers: [Service, hook] }).compile()).init();
+    const working = app.get(LockService).run('invoice', async () => {
+      session.startTransaction();
+      await app.get(Service).locked(session);
+      await session.commitTransaction();
+      await new Promise((resolve) => setTimeout(resolve, 300));
+      order.push('work');
+    });
+    await pass(100);
+    await advanceUntilSettled(Promise.all([working, app.close()]));
+    expect(order).toEqual(['work', 'hook']);
+  });
+
   test("sends a commit that isn't awaited before what follows it, and counts it", async () => {
     const { service, session } = begin();
     await service.once(session);
     await Promise.all([session.commitTransaction(), session.abortTransaction(), session.endSession()]);
     await service.once(session);
-    expect([session.sent, service.runs]).toEqual([['commit', 'abort', 'end'], 1]);
+    expect([session.sent, service.runs]).toEqual([['commit', 'end'], 1]);
   });
 });

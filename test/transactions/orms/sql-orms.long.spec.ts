@@ -8,7 +8,7 @@ import { deferred } from '../../support/wait-for.js';
 import { DatabaseFixture } from '../support/database.js';
 import { Declined } from '../support/openers.js';
 import { describeByHand } from './by-hand-rules.js';
-import { byHand as inByHand, decline, OrmFixture, type OrmName } from './orm-fixture.js';
+import { byHand as inByHand, decline, elsewhere, OrmFixture, type OrmName } from './orm-fixture.js';
 import { describeOrmRules, describeSavepoints } from './orm-rules.js';
 
 const WITH_SAVEPOINTS: OrmName[] = ['Prisma 7', 'Prisma 8', 'Drizzle', 'Knex', 'Sequelize', 'MikroORM'];
@@ -83,6 +83,36 @@ describeWithRedis('Other ORMs', () => {
       });
     }
 
+    describeOrm('Kysely', (orms) => {
+      test("a copy of a callback's tx stands for it", async () => {
+        const { orm, service } = await orms.node();
+        const read = async (tx: { withoutPlugins(): unknown }) =>
+          elsewhere(async () => service.reading(() => 1, tx.withoutPlugins())).then(async () =>
+            fixture.isLocked('invoice'),
+          );
+        expect(await orm.transaction(read)).toBe(true);
+      });
+    });
+
+    describeOrm('Sequelize', (orms) => {
+      test("a rollback of what seems unfinished doesn't fail a commit that isn't awaited", async () => {
+        const { orm, service } = await orms.node();
+        await service.locked(async () => {
+          const tx = await orm.client.transaction();
+          await orm.pay(tx, 'paid');
+          await Promise.all([tx.commit(), tx.finished ?? tx.rollback()]);
+        });
+        expect(await database.payments()).toEqual(['paid']);
+      });
+
+      test("a test's fake transaction is left alone", async () => {
+        const fake = { commit() {} };
+        const client = { transaction: async () => fake, define() {}, getQueryInterface() {}, authenticate() {} };
+        await orms.node({}, { ...(await orms.open()), client });
+        expect(await client.transaction()).toBe(fake);
+      });
+    });
+
     describeOrm('Knex', (orms) => {
       test('a callback that rolls back by hand drops a result', async () => {
         const { orm, service } = await orms.node();
@@ -125,6 +155,29 @@ describeWithRedis('Other ORMs', () => {
         await orm.transaction(async (tx) => [await pay(tx, 'first'), void tx.commit(), decline()]);
         await orm.transaction(async (tx) => pay(tx, 'repeat'));
         expect(await database.payments()).toEqual(['first']);
+      });
+
+      test("a refused commit that isn't awaited rejects only executionPromise", async () => {
+        const { orm, service, locks } = await orms.node();
+        const tx = await orm.client.transaction();
+        await service.locked(async () => orm.pay(tx, 'late'), tx);
+        await makeLost(locks, 'invoice');
+        void tx.commit();
+        await expect(tx.executionPromise).rejects.toThrow(LockLostError);
+        expect(await database.payments()).toEqual([]);
+      });
+
+      test('a callback that only passes its tx on counts as none', async () => {
+        const { orm, service, addInvoice } = await orms.node({ wait: '2s' });
+        await service.locked(async () => {
+          const { tx } = await new Promise<{ tx: { commit(): Promise<void> } }>(
+            (resolve) => void orm.transaction((given) => resolve({ tx: given as never })),
+          );
+          await service.locked(async () => orm.addInvoice(tx, 1), tx);
+          await addInvoice(tx);
+          await tx.commit();
+        });
+        expect(await database.numbers()).toEqual([1, 2]);
       });
 
       test('a rollback after a commit by hand changes nothing', async () => {
@@ -249,6 +302,37 @@ describeWithRedis('Other ORMs', () => {
           return keys;
         });
         expect([kept, await fixture.lockedKeys(), await database.numbers()]).toEqual([['invoice'], [], [1, 2]]);
+      });
+
+      test('a begin() that is ignored inside a transaction stores no result', async () => {
+        const { orm, service } = await orms.node();
+        const pay = async (attempt: string, end: () => unknown) =>
+          orm.client.em.transactional(
+            async (em: { begin(): Promise<void>; commit(): Promise<void> }) => {
+              await em.begin();
+              await service.once(async () => orm.pay(em, attempt), em);
+              await em.commit();
+              end();
+            },
+            { ignoreNestedTransactions: true },
+          );
+        await expect(pay('undone', decline)).rejects.toThrow(Declined);
+        await pay('retry', () => undefined);
+        expect(await database.payments()).toEqual(['retry']);
+      });
+
+      test('a fork that keeps the transaction stands for it, also after a hook has failed a commit', async () => {
+        const { orm, service } = await orms.node();
+        const em = orm.client.em.fork();
+        let failures = 1;
+        await em.begin();
+        const fork = em.fork({ keepTransactionContext: true });
+        await service.locked(async () => orm.addInvoice(fork, 1), fork);
+        em.getEventManager().registerSubscriber({ beforeFlush: () => failures-- > 0 && decline() });
+        await expect(em.commit()).rejects.toThrow(Declined);
+        expect(await fixture.lockedKeys()).toEqual(['invoice']);
+        await em.commit();
+        expect([await database.numbers(), await fixture.lockedKeys()]).toEqual([[1], []]);
       });
 
       test('its decorators accept a locked method', async () => {

@@ -61,7 +61,11 @@ export class PoolWaiters {
     const who = onKey.size === 1 ? '1 waiter is inside a transaction' : `${onKey.size} waiters are inside transactions`;
     const text = `${who}, holding database connections or rows that the holder may need. ${LOCK_FIRST}`;
     // Only TypeORM tells the size of its pool. With another ORM, any waiter inside a transaction is worth a warning.
-    if ([...onKey.keys()].some(({ hidesStatements }) => hidesStatements)) {
+    if (
+      [...onKey.keys()].some(
+        ({ hidesStatements, database }) => hidesStatements && this.byDatabase.of(database).size > 1,
+      )
+    ) {
       const message = `Lock "${key.text}": a call timed out, and the database pool may be full. ${text}`;
       this.warnings.warn('POOL_EXHAUSTED', message, { once: labelOf(key) });
     }

@@ -39,7 +39,7 @@ export class OrmFollower {
     const parent = OrmTransaction.of(this.orm.parent?.(self as never, args));
     if (parent?.transaction.isOpen) return this.follow(parent.transaction, tx, self, args, parent);
     const announced = announcedTransaction();
-    const transaction = announced ?? new ByHandTransaction(this.database);
+    const transaction = announced ?? new ByHandTransaction('byHand', this.database);
     if (!announced) beginWork(transaction);
     this.follow(transaction, tx, self, args);
   }
@@ -47,13 +47,14 @@ export class OrmFollower {
   /**
    * Like {@link beginByHand}, for an ORM on top of another one, as MikroORM is on Kysely. The transaction is announced
    * before `begin` runs, so that the inner ORM's interceptor doesn't create a second one.
+   * @param begin resolves with whether it has begun one.
    */
-  async openByHand(begin: () => unknown, tx: object, self: object, args: readonly unknown[]): Promise<void> {
+  async openByHand(begin: () => Promise<boolean>, tx: object, self: object, args: readonly unknown[]): Promise<void> {
     const announced = announcedTransaction();
-    const transaction = announced ?? new ByHandTransaction(this.database);
-    await (announced ? begin() : runInTransaction(transaction, begin));
+    const transaction = announced ?? new ByHandTransaction('byHand', this.database);
+    if (!(await (announced ? begin() : runInTransaction(transaction, begin)))) return;
     if (!announced) beginWork(transaction);
-    if (this.orm.isInTransaction?.(tx as never) !== false) this.follow(transaction, tx, self, args);
+    this.follow(transaction, tx, self, args);
   }
 
   follow(transaction: Transaction, tx: unknown, self: object, args: readonly unknown[], parent?: OrmTransaction): void {
@@ -90,7 +91,8 @@ class CallWithCallback implements CallbackSteps {
     const isSavepoint = parent ?? (orm.parent && this.parentTx);
     // A savepoint gets no `database`. With one, it would count as a second transaction on that database, and its calls
     // couldn't re-enter the locks that its parent keeps.
-    this.transaction = joined ?? (isSavepoint ? new Transaction('savepoint') : new Transaction('orm', database));
+    const Kind = orm.awaitsCommit ? ByHandTransaction : Transaction;
+    this.transaction = joined ?? (isSavepoint ? new Transaction('savepoint') : new Kind('orm', database));
     this.attempts = joined ? undefined : new Attempts(this.transaction);
   }
 
@@ -111,6 +113,7 @@ class CallWithCallback implements CallbackSteps {
   onReturn(result: unknown): unknown {
     const isAsync = isThenable(result);
     if (this.followed) this.followed.isAsync = isAsync;
+    if (!isAsync && this.attempts && this.transaction instanceof ByHandTransaction) this.transaction.outliveCallback();
     const endsAttempt = this.transaction.isOpen && (isAsync || !this.follower.orm.awaitsCommit);
     return this.link.from(this.attempts && endsAttempt ? this.attempts.onReturn(result) : result);
   }

@@ -1,6 +1,6 @@
 import { nextStep } from '../../engine/holding/logical-clock.js';
 import type { MysqlTransaction, OrmFacts, Transaction } from '../holding/transaction.js';
-import { ByHandTransaction } from './by-hand-transaction.js';
+import type { ByHandTransaction } from './by-hand-transaction.js';
 
 /** How the transactions of one ORM work. `self` and `args` are those of the method that begins one. */
 export interface OrmTransactions<Self = never, Tx = never> {
@@ -44,14 +44,16 @@ export class OrmTransaction implements OrmFacts {
   /** Whether the library has rolled it back in place of a commit. */
   isRefused = false;
   private readonly beganAt = nextStep();
-  /** Set while a commit waits for the check of its locks. */
-  private verifying: Promise<void> | undefined;
+  /** Whether the ORM has got as far as sending the commit. Only known for an ORM that flushes first. */
+  hasSentCommit = false;
+  /** The commit that waits for the check of its locks, if there is one. */
+  private delayedCommit: Promise<unknown> | undefined;
 
   /** @param parent the one in which it's a savepoint. */
   constructor(
     readonly transaction: Transaction,
     private readonly orm: OrmTransactions,
-    public beginning: Beginning | undefined,
+    private beginning: Beginning | undefined,
     readonly parent?: OrmTransaction,
   ) {
     if (!this.isSavepoint) transaction.orm = this;
@@ -106,30 +108,42 @@ export class OrmTransaction implements OrmFacts {
 
   /** Runs in place of the ORM's commit. */
   commit(ending: Ending): unknown {
-    return this.inOrder(() => (this.commitsByHand ? this.commitByHand(ending) : ending.commit()));
+    if (this.delayedCommit) return this.afterCommit(() => this.commit(ending));
+    if (!this.commitsByHand) return ending.commit();
+    const { transaction } = this;
+    transaction.moveTo('committing');
+    if (!transaction.mayRefuse) return this.sendCommit(ending);
+    return (this.delayedCommit = transaction.verify().then(
+      async () => this.sendCommit(ending),
+      async (refusal: unknown) => this.refuseCommit(ending, refusal),
+    ));
   }
 
   /** Runs in place of the ORM's rollback. */
   rollBack(send: () => unknown): unknown {
-    return this.inOrder(() => {
-      const { transaction } = this;
-      // We have rolled back in place of the commit, and the app's `catch` block now rolls back too. The ORM would throw
-      // for that, and hide why the commit was refused.
-      if (this.isRefused) return Promise.resolve();
-      const endsIt = transaction.isFoundByTx && !this.isSavepoint;
-      // The app has called `commit()` without awaiting it. That came first, so it decides the outcome.
-      if (endsIt && transaction.is('committing')) return send();
-      this.onRolledBack();
-      return endsIt ? Promise.try(send).finally(() => transaction.end()) : send();
-    });
+    const { transaction } = this;
+    // The app has called `commit()` without awaiting it, and has found the transaction unfinished because of our delay.
+    if (this.delayedCommit)
+      return this.delayedCommit.then(
+        () => undefined,
+        () => this.rollBack(send),
+      );
+    // We have rolled back in place of the commit, and the app's `catch` block now rolls back too. The ORM would throw
+    // for that, and hide why the commit was refused.
+    if (this.isRefused) return Promise.resolve();
+    const endsIt = transaction.isFoundByTx && !this.isSavepoint;
+    // A commit that has been sent decides the outcome.
+    if (endsIt && transaction.is('committing')) return send();
+    this.onRolledBack();
+    return endsIt ? Promise.try(send).finally(() => transaction.end()) : send();
   }
 
   /**
    * A commit is delayed while its locks are checked. An app that doesn't await it still expects it to be sent before
-   * its next call, such as `endSession()`. So that call waits for the check too.
+   * its next call, such as `endSession()`. So that call waits for it.
    */
-  inOrder(send: () => unknown): unknown {
-    return this.verifying ? this.verifying.then(send, send) : send();
+  afterCommit(send: () => unknown): unknown {
+    return this.delayedCommit ? this.delayedCommit.then(send, send) : send();
   }
 
   /**
@@ -148,27 +162,26 @@ export class OrmTransaction implements OrmFacts {
     if (!this.transaction.isSettled) this.transaction.rolledBackTo(this.beganAt);
   }
 
-  private async commitByHand(ending: Ending): Promise<unknown> {
+  private async refuseCommit(ending: Ending, refusal: unknown): Promise<never> {
+    this.delayedCommit = undefined;
+    this.transaction.moveTo('working');
+    const undone = Promise.try(() => ending.rollBack(refusal));
+    this.isRefused = true;
+    await Promise.allSettled([undone]);
+    throw refusal;
+  }
+
+  private async sendCommit(ending: Ending): Promise<unknown> {
     const { transaction } = this;
-    transaction.moveTo('committing');
-    try {
-      if (transaction.mayRefuse) await (this.verifying = transaction.verify());
-      this.verifying = undefined;
-    } catch (refusal) {
-      this.verifying = undefined;
-      transaction.moveTo('working');
-      const undone = Promise.try(() => ending.rollBack(refusal));
-      this.isRefused = true;
-      await Promise.allSettled([undone]);
-      throw refusal;
-    }
+    this.delayedCommit = undefined;
     try {
       const result = await ending.commit();
       this.onCommitted();
       await transaction.end();
       return result;
     } catch (error) {
-      if (transaction instanceof ByHandTransaction && !ending.mayRetry?.(error)) await transaction.onCommitFailed();
+      if (transaction.isFoundByTx && !ending.mayRetry?.(error))
+        await (transaction as ByHandTransaction).onCommitFailed();
       else transaction.moveTo('working');
       throw error;
     }
