@@ -76,9 +76,9 @@ function holdText(row: LockRow, now: number): string {
   return row.held === 1 ? text.heldBy(processName(first), heldFor(row, now)) : text.heldByMany(row.held);
 }
 
-/** A cooldown ends only together with all holders, so a semaphore that has some gets no button. */
-function cooldownButton(ui: Ui, { key, held, restsUntil }: LockRow): TemplateResult | typeof nothing {
-  if (restsUntil === undefined || held > 0) return nothing;
+/** A lock with shares gets no button, because its cooldown ends only together with all holders, even a new one. */
+function cooldownButton(ui: Ui, { key, kind, restsUntil }: LockRow): TemplateResult | typeof nothing {
+  if (restsUntil === undefined || kind !== 'lock') return nothing;
   return html`<button type="button" class="danger" @click=${() => confirmCooldownEnd(key, restsUntil, ui)}>
     ${text.release.button}
   </button>`;

@@ -37,7 +37,7 @@ export interface CooldownRequest {
 
 /** The response to a {@link CooldownRequest}. */
 export interface CooldownResponse {
-  /** False if that cooldown was over, or the lock has a holder. */
+  /** False if that cooldown was over. */
   readonly isEnded: boolean;
 }
 

@@ -1,9 +1,15 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { coreOf } from '../../client/core-of.js';
+import { reportForcedRelease } from '../../client/inspecting/forced-release.js';
+import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import type { LockClient } from '../../client/lock-client.js';
+import { COOLDOWN_HOLDER } from '../../shared/holder-messages.js';
 import type { CooldownRequest, CooldownResponse, ReleaseRequest, ReleaseResponse } from '../actions.js';
+import { HttpError } from './requests.js';
 
-/** How much the page's end of a cooldown may be off, and how long a command usually takes at most, in ms. */
+/** How much the page's end of a cooldown may be off, in ms. */
 const MARGIN_MS = 1_000;
+
+const CANT_SHORTEN = 'The store can\'t end just this cooldown. Use "forceRelease", which also removes any holders.';
 
 /** Removes the holder or waiter that the page has shown. */
 export async function release(
@@ -18,18 +24,29 @@ export async function release(
   return { released: released.map(({ member: holder, told }) => ({ member: holder, told })), removed };
 }
 
-/** Ends the cooldown that the page has shown. */
+/**
+ * Ends the cooldown that the page has shown. A forced release would also hit a holder that has just followed the
+ * cooldown, so this shortens the cooldown to nothing instead.
+ * @throws HttpError if the store can't do that.
+ */
 export async function endCooldown(
   client: LockClient,
   { key, restMs: seenMs }: CooldownRequest,
   by: string,
 ): Promise<CooldownResponse> {
-  const askedAt = performance.now();
-  const { holders, restMs } = await client.inspect(key);
-  if (holders.length > 0 || restMs === undefined || restMs > seenMs + MARGIN_MS) return { isEnded: false };
-  // A cooldown that is nearly over could end before the command arrives, which would then hit the next holder.
-  const leftMs = restMs - (performance.now() - askedAt);
-  if (leftMs > MARGIN_MS) await client.forceRelease(key, { by });
-  else await sleep(Math.max(0, leftMs));
+  const isSeen = ({ restMs }: LockDetails): boolean => restMs !== undefined && restMs <= seenMs + MARGIN_MS;
+  const lock = await client.inspect(key);
+  if (!isSeen(lock)) return { isEnded: false };
+  if (lock.kind !== 'lock') throw new HttpError(400, CANT_SHORTEN);
+  const core = coreOf(client);
+  const command = { key: lock.key, member: COOLDOWN_HOLDER, token: 0, minHoldMs: 0 };
+  const { status } = await core.callStore(lock.key, async (store) => store.release(command), { once: true });
+  if (status === 'lost') {
+    if (isSeen(await client.inspect(key))) throw new HttpError(400, CANT_SHORTEN);
+    return { isEnded: false };
+  }
+  reportForcedRelease(core, core.checkKey(key), by, { released: [], removed: [], limit: undefined, reopened: true });
+  // This removes nobody, but passes the free lock to the first waiter. If it fails, that waiter's next poll does.
+  await client.forceRelease(key, { by, member: COOLDOWN_HOLDER }).catch(() => undefined);
   return { isEnded: true };
 }
