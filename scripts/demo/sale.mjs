@@ -99,7 +99,9 @@ export async function stockApiExamples(where, { REDIS_URL, REDIS_PREFIX }) {
  */
 export async function showApiExamples({ nodes }) {
   const clicks = new Clicks(1);
-  await clicks.click(nodes.urls[0] + pathOf('locked', 1), 1).finally(() => clicks.close());
+  // Each user gets only one voucher, so this is an id that nobody would enter at /api.
+  const user = 1_000_003;
+  await clicks.click(nodes.urls[0] + pathOf('locked', 1), user).finally(() => clicks.close());
 }
 
 /**

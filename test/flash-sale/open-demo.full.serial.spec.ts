@@ -41,7 +41,7 @@ describeWithServers('The demo with --open', () => {
         await sale.getByRole('button', { name: 'Start the burst' }).click();
         await sale.getByText('has stopped after its 15 s').waitFor({ timeout: 60_000 });
         await sale.getByText(/= 2,000, the initial stock$/).waitFor({ timeout: 60_000 });
-        await authorize(api, 8);
+        await authorize(api, 1);
         expect(await execute(api, 'SeckillController_buy')).toBe('201');
         await sale.getByRole('heading', { name: /^\d sold · 9\d left$/ }).waitFor();
       },
