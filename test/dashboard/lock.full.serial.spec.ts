@@ -184,6 +184,14 @@ describeWithRedis('The page of one lock', () => {
       expect((await server.locks.inspect('order:7')).restMs).toBeGreaterThan(600_000);
     });
 
+    test('offers no release for the cooldown of a semaphore', async () => {
+      const { url, locks } = await start();
+      await locks.semaphore('order:7', { permits: 2 }).run(() => undefined, { minHold: '10m' });
+      const page = await openLocks(browser, url + ORDER);
+      await page.locator('.verdict', { hasText: 'minHold' }).waitFor();
+      expect(await page.getByRole('button', { name: 'Release…' }).count()).toBe(0);
+    });
+
     test('removes a waiting caller from the queue', async () => {
       const { url, locks } = await start();
       await lockOnHost(fixture, 'order:7');
