@@ -94,7 +94,9 @@ export async function stockApiExamples(
 /** Orders voucher 1, because the sale's page shows that voucher while it has the latest order. */
 export async function showApiExamples({ nodes }: Where) {
   const clicks = new Clicks(1);
-  await clicks.click(nodes.urls[0] + pathOf('locked', 1), 1).finally(() => clicks.close());
+  // Each user gets only one voucher, so this is an id that nobody would enter at /api.
+  const user = 1_000_003;
+  await clicks.click(nodes.urls[0] + pathOf('locked', 1), user).finally(() => clicks.close());
 }
 
 /** Asks one node after the other, because a node that is dead or still starting refuses the connection. */
