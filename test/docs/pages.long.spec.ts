@@ -4,6 +4,7 @@ import { describe, expect, it } from '@jest/globals';
 import * as library from 'nestjs-redis-lock';
 import { createLockClient, LockError } from 'nestjs-redis-lock';
 import { DEFAULTS } from '../../libs/redis-lock/src/client/options/option-table.js';
+import { hasOrms } from '../../testkit/orms/installed.mjs';
 import { startRedis } from '../../testkit/servers/index.mjs';
 import { anchors, codeBlocks, links, sections, table, tableRows } from './markdown.js';
 import { originals, pages as documentation, readPage as read } from './pages.js';
@@ -36,7 +37,9 @@ const plain = (cell = ''): string => /`(.+?)`/.exec(cell)?.[1] ?? cell;
 
 describe('code blocks', () => {
   const blocks = [...originals, ...guides, broken].flatMap((page) => codeBlocks(page, read(page)));
-  const problems = typeCheck(blocks.filter(({ language }) => language === 'ts'));
+  // Only the long suite installs Mongoose.
+  const hasTypes = (code: string): boolean => hasOrms() || !code.includes("from 'mongoose'");
+  const problems = typeCheck(blocks.filter(({ language, code }) => language === 'ts' && hasTypes(code)));
 
   it('are TypeScript that compiles, or are marked as another language', () => {
     expect(problems.filter(({ at }) => !at.startsWith(broken))).toEqual([]);

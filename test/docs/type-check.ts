@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import ts from 'typescript';
 import { forJest } from '../../scripts/matrix/page-app.mjs';
+import { ORMS_FOLDER } from '../../testkit/orms/installed.mjs';
 import type { CodeBlock } from './markdown.js';
 
 /** Something that the compiler does not like in a block. */
@@ -36,7 +37,9 @@ export function typeCheck(blocks: readonly CodeBlock[]): Problem[] {
   );
   const folders = new Set([...files.keys()].map((path) => dirname(path)));
   // redlock's `exports` leave out its types.
-  const options = { ...compilerOptions(), paths: { redlock: [join(root, 'node_modules/redlock/dist/index.d.ts')] } };
+  const redlock = [join(root, 'node_modules/redlock/dist/index.d.ts')];
+  const mongoose = [join(ORMS_FOLDER, 'node_modules/mongoose/types/index.d.ts')];
+  const options = { ...compilerOptions(), paths: { redlock, mongoose } };
   const disk = ts.createCompilerHost(options);
   const host: ts.CompilerHost = {
     ...disk,

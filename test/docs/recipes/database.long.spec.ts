@@ -1,13 +1,15 @@
 import { beforeEach, describe, expect, jest, test } from '@jest/globals';
 import type { Type } from '@nestjs/common';
-import { FencedError, LockService } from 'nestjs-redis-lock';
+import { currentLock, FencedError, Locked, lockKey, LockService } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
+import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
 import { DataSource, EntitySchema, type EntityManager } from 'typeorm';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
 import { describeWithMariadb } from '../../support/redis.js';
 import {
   ClsModule,
   ClsPluginTransactional,
+  Transactional,
   TransactionalAdapterTypeOrm,
   TransactionHost,
 } from '../../transactions/support/cls.js';
@@ -22,10 +24,6 @@ interface Shop {
 
 interface Wallets {
   spend(id: number, amount: number, paymentId: string): Promise<void>;
-}
-
-interface Transfers {
-  transfer(from: number, to: number, amount: number, paymentId: string): Promise<void>;
 }
 
 interface Deposits {
@@ -112,7 +110,26 @@ describeWithMariadb("The manual's", () => {
       expect(await query(claim, { id: 1, token: 1 })).toMatchObject({ affectedRows: 0 });
     });
 
-    describe('with transfers', () => {
+    describe('with transfers that claim each row with the token of its key', () => {
+      class Transfers {
+        @Locked(['account:<from>', 'account:<to>'], { onLost: 'warn' })
+        async transfer(from: number, to: number, amount: number, paymentId: string): Promise<void> {
+          await race.slowWork();
+          await manager.transaction('READ COMMITTED', async (tx) => {
+            for (const id of [from, to].sort((a, b) => a - b)) {
+              await fencedUpdate(tx, Wallet, { id }, {}, currentLock(lockKey`account:${id}`));
+            }
+            if (await tx.existsBy(LedgerEntry, { paymentId })) return;
+            const { balance } = await tx.findOneByOrFail(Wallet, { id: from });
+            if (balance < amount) throw new Error('Insufficient funds');
+            await tx.decrement(Wallet, { id: from }, 'balance', amount);
+            const { affected } = await tx.increment(Wallet, { id: to }, 'balance', amount);
+            if (!affected) throw new Error('No such wallet');
+            await tx.insert(LedgerEntry, { paymentId, amount });
+          });
+        }
+      }
+
       let banks: [Transfers, Transfers];
 
       beforeEach(async () => {
@@ -120,15 +137,7 @@ describeWithMariadb("The manual's", () => {
           Wallet,
           [2, 3].map((id) => ({ id, balance: 0 })),
         );
-        const recipe = await importRecipe<{ Transfers: Type<Transfers> }>(
-          'docs/lock-type-reference.md',
-          'class Transfers',
-          {
-            given: { dataSource: manager.connection, Wallet, LedgerEntry, checkForFraud: race.slowWork },
-          },
-        );
-        const providers = [recipe.Transfers];
-        banks = await twoNodes(async () => (await fixture.module({ providers })).get(recipe.Transfers));
+        banks = await twoNodes(async () => (await fixture.module({ providers: [Transfers] })).get(Transfers));
       });
 
       const balances = async () => (await manager.find(Wallet, { order: { id: 'ASC' } })).map(({ balance }) => balance);
@@ -255,7 +264,7 @@ describeWithMariadb("The manual's", () => {
     });
   });
 
-  describe('transaction inside a lock', () => {
+  describe('order of @Locked and @Transactional', () => {
     /** Starts two nodes whose purchases are slow after the check, and all credit the shop's wallet. */
     async function openShop() {
       const { connection: source } = await tablesOf(Wallet);
@@ -268,11 +277,13 @@ describeWithMariadb("The manual's", () => {
         await tx().increment(Wallet, { id: 1 }, 'balance', 1);
         return pay(tx(), `user ${userId}`);
       };
-      const { OrderService } = await importRecipe<{ OrderService: Type<Shop> }>(
-        'docs/transactions.md',
-        'class OrderService',
-        { given: { findPurchase, placeOrder } },
-      );
+      class OrderService {
+        @Locked('order:<0>:<1>')
+        @Transactional<TransactionalAdapterTypeOrm>({ isolationLevel: 'READ COMMITTED' })
+        async buy(...[userId]: [userId: number, voucherId: number]): Promise<unknown> {
+          return (await findPurchase(userId)) ?? placeOrder(userId);
+        }
+      }
       return twoNodes(async () => {
         const providers = [{ provide: DataSource, useValue: source }];
         const sources = { module: class Database {}, global: true, providers, exports: [DataSource] };
