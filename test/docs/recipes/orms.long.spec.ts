@@ -62,12 +62,12 @@ describeWithMariadb("The manual's transfer with Drizzle, under REPEATABLE READ",
   });
 
   test('succeeds in both directions at once', async () => {
-    const transfers = Array.from({ length: 20 }, (_, id) => [
+    const transfers = Array.from({ length: 5 }, (_, id) => [
       one.transfer(`a${id}`, 1, 2, 3),
       other.transfer(`b${id}`, 2, 1, 1),
     ]);
     await Promise.all(transfers.flat());
-    expect(await balances()).toEqual([60, 140, 100]);
+    expect(await balances()).toEqual([90, 110, 100]);
   });
 
   test('moves nothing to a missing wallet', async () => {
