@@ -350,6 +350,22 @@ describe('A call whose await a callback hides', () => {
     expect(await nest(true)).toBe('ran');
   });
 
+  test("is told of the option for a test's module, which lets it through a mocked transaction", async () => {
+    // Vitest's mocks add a handler to each promise that they return.
+    const transaction = (work: Call): Promise<unknown> => {
+      const result = work();
+      result.catch(() => undefined);
+      return result;
+    };
+    const nest = async (client: LockClient) =>
+      client.run('order', async () => transaction(async () => await client.run('order', () => 'ran')));
+    expect(await rejection(nest(fixture.client()))).toMatchObject({
+      code: 'LOCK_TIMEOUT',
+      message: expect.stringContaining(`set "reentrant: true" only on the test's module`),
+    });
+    expect(await nest(fixture.client({ reentrant: true }))).toBe('ran');
+  });
+
   test.each([
     [undefined, hidden, undefined],
     [true, hidden, 'ran'],

@@ -126,7 +126,7 @@ function logRemedy({ hold, caller, isRetained }: LockScope, { key, settings }: L
     : `was started inside the lock of ${outer}, which doesn't visibly await it. If it does, as through RxJS or a callback`;
   const remedy =
     `${settings.callerName ?? 'This call'} ${why}, give the call "reentrant: true". If not, it has to wait, and ` +
-    '"reentrant: false" says so.';
+    '"reentrant: false" says so. If a mock such as vi.fn() hides the await, set "reentrant: true" only on the test\'s module.';
   const once = settings.callerName ?? labelOf(key);
   hold.owner.warnings.warn('NESTED_CALL_REFUSED', `Lock "${key.text}": ${remedy}`, { once });
   return remedy;
