@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Measures every table of docs/benchmark.md, and writes the figures into the manual and the README, in both languages.
+// Measures every table of docs/internals/benchmark.md, and writes the figures into the manual and the README, in both languages.
 // Arguments choose some of the parts: `node bench/page.mjs hot-key load`.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -4,7 +4,7 @@ import { format, resolveConfig } from 'prettier';
 import { root } from './options.mjs';
 import { PAGE_ROWS } from './page-rows.mjs';
 
-const MANUAL = ['docs/benchmark.md', 'docs/zh/benchmark.md'];
+const MANUAL = ['docs/internals/benchmark.md', 'docs/zh/internals/benchmark.md'];
 const PAGES = [...MANUAL, 'README.md', 'README.zh.md'];
 const TABLE = /^\|.*(?:\n\|.*)+/gm;
 

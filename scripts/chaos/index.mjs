@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Processes contend for locks while servers and processes fail. A seed picks the faults. See docs/how-it-is-tested.md.
+// Processes contend for locks while servers and processes fail. A seed picks the faults. See docs/internals/how-it-is-tested.md.
 import { runCommand } from '../../testkit/campaign/command.mjs';
 import { switchIoredis } from '../../testkit/switch-ioredis.mjs';
 import { figuresOf } from './report.mjs';

@@ -10,7 +10,7 @@ const PEERS =
 
 const ORM_PACKAGES = 'testkit/orms/packages';
 
-// The long specs of those packages, and of the undocumented members that docs/architecture.md lists.
+// The long specs of those packages, and of the undocumented members that docs/internals/undocumented-members.md lists.
 const CONNECTION_SPECS = [
   'private-members',
   'sentinel',

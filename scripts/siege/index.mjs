@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Runs a flash sale on four nodes while nodes, servers and networks fail. A seed picks the faults. See
-// docs/how-it-is-tested.md.
+// docs/internals/how-it-is-tested.md.
 import { runCommand } from '../../testkit/campaign/command.mjs';
 import { readOptions, USAGE } from './options.mjs';
 import { figuresOf } from './report.mjs';

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Runs real clients against simulated servers. A seed determines timing, randomness and the network. See
-// docs/how-it-is-tested.md.
+// docs/internals/how-it-is-tested.md.
 import { runCommand } from '../../testkit/campaign/command.mjs';
 import { readOptions, USAGE } from './options.mjs';
 import { run } from './run.mjs';

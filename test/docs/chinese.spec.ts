@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
 import { codeBlocks, links } from './markdown.js';
-import { originals, pages, readPage, translationOf, untranslated } from './pages.js';
+import { isUntranslated, originals, pages, readPage, translationOf } from './pages.js';
 
 /** The pages that have a counterpart in Chinese. The page on npm has none. */
-const translated = originals.filter((page) => !untranslated.includes(page) && !page.startsWith('libs/'));
+const translated = originals.filter((page) => !isUntranslated(page) && !page.startsWith('libs/'));
 
 /** How a page is built, less its words: its headings, tables, lists, blocks and paragraphs in their order, each as a sign. */
 function shape(page: string): string[] {
@@ -47,10 +47,8 @@ describe.each(translated)('%s in Chinese', (page) => {
 
   it('exists, and the two pages link to each other', () => {
     expect(pages).toContain(chinese);
-    const toChinese = page === 'README.md' ? 'README.zh.md' : page.replace('docs/', 'zh/');
-    const toEnglish = page === 'README.md' ? 'README.md' : page.replace('docs/', '../');
-    expect(links(readPage(page))[0]).toBe(toChinese);
-    expect(links(readPage(chinese))[0]).toBe(toEnglish);
+    expect(links(readPage(page))[0]).toBe(posix.relative(posix.dirname(page), chinese));
+    expect(links(readPage(chinese))[0]).toBe(posix.relative(posix.dirname(chinese), page));
   });
 
   it('has the same code, and the same pictures with translated text', () => {

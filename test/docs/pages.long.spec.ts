@@ -142,8 +142,8 @@ describe('links, commands and licences', () => {
     expect(named.filter((name) => name === undefined || !(name in scripts))).toEqual([]);
   });
 
-  it('README.md or docs/README.md links to every page of the manual', () => {
-    const reference = links(read('docs/README.md')).map((page) => `docs/${page}`);
+  it('README.md, docs/README.md or docs/upgrading.md links to every page of the manual', () => {
+    const reference = links(read('docs/README.md') + read('docs/upgrading.md')).map((page) => `docs/${page}`);
     const listed = [...links(section('README.md', 'Documentation')), ...reference];
     expect(originals.filter((page) => !page.endsWith('README.md') && !listed.includes(page))).toEqual([]);
   });
@@ -173,10 +173,10 @@ describeWithRedisServer('the user that docs/redis-setups.md creates in Redis', (
   });
 });
 
-/** A cell of a table in docs/benchmark.md. */
+/** A cell of a table in docs/internals/benchmark.md. */
 function benchmarkFigure(label: string | undefined, competitor: string): string | undefined {
   return ['A Nest route', 'Free keys', 'One contended key']
-    .map((title) => table(section('docs/benchmark.md', title)))
+    .map((title) => table(section('docs/internals/benchmark.md', title)))
     .map(({ head, rows }) => rows.find(([first]) => first === label)?.[head.indexOf(competitor)])
     .find(Boolean);
 }

@@ -3,8 +3,10 @@ import { join } from 'node:path';
 
 const root = join(import.meta.dirname, '../..');
 
-/** The pages that are written once: what no reader needs in another language, such as tables of figures. */
-export const untranslated: readonly string[] = ['docs/architecture.md'];
+/** Whether a page is only in English: the upgrade steps, like the changelog, and the pages about the source code. */
+export function isUntranslated(page: string): boolean {
+  return /^docs\/(?:upgrading\/|internals\/(?:architecture|undocumented-members)\.md)/u.test(page);
+}
 
 /** The Chinese page of an English one, whether it is there or not. */
 export function translationOf(page: string): string {

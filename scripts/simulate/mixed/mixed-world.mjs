@@ -12,7 +12,7 @@ import { COMMAND_TIMEOUT_MS, WaitingRules } from './waiting-rules.mjs';
 
 const CHECK_EVERY_MS = 50;
 
-/** When the key of an unconfirmed grant expires, in ms. A queue expires sooner. See docs/protocol.md. */
+/** When the key of an unconfirmed grant expires, in ms. A queue expires sooner. See docs/internals/protocol.md. */
 const GRANT_KEY_MS = 8_000;
 
 /** A world whose callers combine options at random, on one Redis or in memory. */

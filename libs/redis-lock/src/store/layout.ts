@@ -1,13 +1,13 @@
 /**
  * The layout of holds, members and grants in Redis and in replies. Every separator and marker in a name, a field or a
  * number is defined here, for the scripts, the code that parses their replies, and the memory store. The names of keys
- * are in `redis/physical-key.ts`; docs/protocol.md has everything in one table.
+ * are in `redis/physical-key.ts`; docs/internals/protocol.md has everything in one table.
  */
 
 export { COOLDOWN_HOLDER } from '../shared/holder-messages.js';
 
 /**
- * The version of the protocol in docs/protocol.md: the names of keys, the fields and numbers that the scripts write,
+ * The version of the protocol in docs/internals/protocol.md: the names of keys, the fields and numbers that the scripts write,
  * members, and inbox messages. Clients with the same protocol exclude each other, whatever version of the library they
  * run. A change that other scripts of this protocol don't understand raises it, and can't ship in a minor
  * version. See test/releases/scripts.long.spec.ts.

@@ -30,7 +30,7 @@ const COUNTER_MS = 60_000;
 
 /**
  * The lock on which one rule runs, under a prefix of its own. It acts like a client in another language, with only
- * docs/protocol.md, the published scripts and a connection.
+ * docs/internals/protocol.md, the published scripts and a connection.
  */
 export class TestLock {
   readonly keys: ScratchKeys;

@@ -5,7 +5,7 @@ const UNPACK = 'local unpack = table.unpack or unpack\n';
 
 /** A Lua script with its digest. `Args` is the tuple that its ARGV takes, and `read` parses its raw reply. */
 export interface Script<Args extends readonly unknown[], Reply> {
-  /** The script's name in metrics and in docs/protocol.md. */
+  /** The script's name in metrics and in docs/internals/protocol.md. */
   readonly name: string;
   /** The names of its KEYS, in order. */
   readonly keys: readonly string[];
@@ -68,7 +68,7 @@ export function compose(keys: readonly string[], script: Lua, outer?: Lua): stri
 
 /**
  * Defines a script.
- * @param name its name in metrics and in docs/protocol.md.
+ * @param name its name in metrics and in docs/internals/protocol.md.
  * @param keys the names of its KEYS; see {@link compose}.
  * @param gone see {@link Script.gone}: for scripts that work on a held lock.
  */
