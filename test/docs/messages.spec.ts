@@ -18,7 +18,6 @@ const source = readdirSync(join(import.meta.dirname, '../../libs/redis-lock/src'
 const PLACES = [
   { title: '`LOCK_UNAVAILABLE`', inChinese: '`LOCK_UNAVAILABLE`' },
   { title: '`LOCK_ARGUMENT`', inChinese: '`LOCK_ARGUMENT`' },
-  { title: 'Warnings in the log', inChinese: '日志中的警告' },
 ];
 
 /** The tables of a section. A second-level section includes its subsections. */
