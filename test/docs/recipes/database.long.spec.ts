@@ -6,7 +6,7 @@ import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
 import { DataSource, EntitySchema, type EntityManager } from 'typeorm';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
 import { ChildProcess } from '../../support/child-process.js';
-import { describeWithMariadb } from '../../support/redis.js';
+import { describeWithMariadb, sharedRedisUrl } from '../../support/redis.js';
 import {
   ClsModule,
   ClsPluginTransactional,
@@ -249,14 +249,14 @@ describeWithMariadb("The manual's", () => {
     test('is credited once if its node is killed between the commit and the stored result', async () => {
       await using folder = await temporaryFolder();
       const node = ChildProcess.start(new URL('killed-top-up.mjs', import.meta.url), {
-        url: fixture.url,
+        url: sharedRedisUrl(),
         prefix: fixture.prefix,
         databaseUrl: database.url,
         recipe: await folder.write('recipe.js', compile(blockOf(PAGE, 'class TopUps'))),
         schemas: { Wallet: Wallet.options, LedgerEntry: LedgerEntry.options },
       });
       fixture.closeLater(() => node.kill('SIGKILL'));
-      expect([await node.exit(), await balance()]).toEqual([{ code: null, signal: 'SIGKILL' }, 130]);
+      expect([(await node.exit()).signal, node.errors, await balance()]).toEqual(['SIGKILL', '', 130]);
 
       const afterTransactionCommit = jest.fn<() => void>();
       manager.connection.subscribers.push({ afterTransactionCommit });
