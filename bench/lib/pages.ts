@@ -6,7 +6,7 @@ import { root } from './options.ts';
 import { PAGE_ROWS } from './page-rows.ts';
 import type { Run } from './report.ts';
 
-const MANUAL = ['docs/benchmark.md', 'docs/zh/benchmark.md'];
+const MANUAL = ['docs/internals/benchmark.md', 'docs/zh/internals/benchmark.md'];
 const PAGES = [...MANUAL, 'README.md', 'README.zh.md'];
 const TABLE = /^\|.*(?:\n\|.*)+/gm;
 

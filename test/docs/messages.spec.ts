@@ -18,7 +18,6 @@ const source = readdirSync(join(import.meta.dirname, '../../libs/redis-lock/src'
 const PLACES = [
   { title: '`LOCK_UNAVAILABLE`', inChinese: '`LOCK_UNAVAILABLE`' },
   { title: '`LOCK_ARGUMENT`', inChinese: '`LOCK_ARGUMENT`' },
-  { title: 'Warnings in the log', inChinese: '日志中的警告' },
 ];
 
 /** The tables of a section. A second-level section includes its subsections. */
@@ -52,7 +51,7 @@ test.each(PLACES)('every message listed under $title exists in the library', ({ 
 
 test('every message listed under `LOCK_TRANSACTION` exists in the library', () => {
   const all = messages('docs/errors.md', '`LOCK_TRANSACTION`');
-  expect(all).toHaveLength(4);
+  expect(all).toHaveLength(8);
   expect(all.filter((text) => !source.includes(text))).toEqual([]);
   expect(messages('docs/zh/errors.md', '`LOCK_TRANSACTION`')).toEqual(all);
 });

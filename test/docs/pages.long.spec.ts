@@ -4,6 +4,7 @@ import { describe, expect, it } from '@jest/globals';
 import * as library from 'nestjs-redis-lock';
 import { createLockClient, LockError } from 'nestjs-redis-lock';
 import { DEFAULTS } from '../../libs/redis-lock/src/client/options/option-table.js';
+import { hasOrms } from '../../testkit/orms/installed.mjs';
 import { startRedis } from '../../testkit/servers/index.ts';
 import { anchors, codeBlocks, links, sections, table, tableRows } from './markdown.js';
 import { originals, pages as documentation, readPage as read } from './pages.js';
@@ -36,7 +37,9 @@ const plain = (cell = ''): string => /`(.+?)`/.exec(cell)?.[1] ?? cell;
 
 describe('code blocks', () => {
   const blocks = [...originals, ...guides, broken].flatMap((page) => codeBlocks(page, read(page)));
-  const problems = typeCheck(blocks.filter(({ language }) => language === 'ts'));
+  // Only the long suite installs Mongoose.
+  const hasTypes = (code: string): boolean => hasOrms() || !code.includes("from 'mongoose'");
+  const problems = typeCheck(blocks.filter(({ language, code }) => language === 'ts' && hasTypes(code)));
 
   it('are TypeScript that compiles, or are marked as another language', () => {
     expect(problems.filter(({ at }) => !at.startsWith(broken))).toEqual([]);
@@ -139,8 +142,8 @@ describe('links, commands and licences', () => {
     expect(named.filter((name) => name === undefined || !(name in scripts))).toEqual([]);
   });
 
-  it('README.md or docs/README.md links to every page of the manual', () => {
-    const reference = links(read('docs/README.md')).map((page) => `docs/${page}`);
+  it('README.md, docs/README.md or docs/upgrading.md links to every page of the manual', () => {
+    const reference = links(read('docs/README.md') + read('docs/upgrading.md')).map((page) => `docs/${page}`);
     const listed = [...links(section('README.md', 'Documentation')), ...reference];
     expect(originals.filter((page) => !page.endsWith('README.md') && !listed.includes(page))).toEqual([]);
   });
@@ -170,10 +173,10 @@ describeWithRedisServer('the user that docs/redis-setups.md creates in Redis', (
   });
 });
 
-/** A cell of a table in docs/benchmark.md. */
+/** A cell of a table in docs/internals/benchmark.md. */
 function benchmarkFigure(label: string | undefined, competitor: string): string | undefined {
   return ['A Nest route', 'Free keys', 'One contended key']
-    .map((title) => table(section('docs/benchmark.md', title)))
+    .map((title) => table(section('docs/internals/benchmark.md', title)))
     .map(({ head, rows }) => rows.find(([first]) => first === label)?.[head.indexOf(competitor)])
     .find(Boolean);
 }

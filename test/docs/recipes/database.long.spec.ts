@@ -1,17 +1,21 @@
 import { beforeEach, describe, expect, jest, test } from '@jest/globals';
 import type { Type } from '@nestjs/common';
-import { FencedError, LockService } from 'nestjs-redis-lock';
+import { currentLock, FencedError, Locked, lockKey, LockService } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
+import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
 import { DataSource, EntitySchema, type EntityManager } from 'typeorm';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { describeWithMariadb } from '../../support/servers/redis.js';
+import { ChildProcess } from '../../support/processes/child-process.js';
+import { describeWithMariadb, sharedRedisUrl } from '../../support/servers/redis.js';
 import {
   ClsModule,
   ClsPluginTransactional,
+  Transactional,
   TransactionalAdapterTypeOrm,
   TransactionHost,
 } from '../../transactions/support/cls.js';
 import { addInvoice, DatabaseFixture, pay } from '../../transactions/support/database.js';
+import { compile, temporaryFolder } from '../run.js';
 import { importConsumer, type Deposit } from './queue-recipes.js';
 import { Race, twoNodes } from './race.js';
 import { blockOf, importRecipe } from './recipe.js';
@@ -24,12 +28,12 @@ interface Wallets {
   spend(id: number, amount: number, paymentId: string): Promise<void>;
 }
 
-interface Transfers {
-  transfer(from: number, to: number, amount: number, paymentId: string): Promise<void>;
-}
-
 interface Deposits {
   add(id: number, amount: number, paymentId: string): Promise<void>;
+}
+
+interface TopUps {
+  add(paymentId: string, id: number, amount: number): Promise<void>;
 }
 
 type Credit = (deposit: Deposit) => Promise<void>;
@@ -112,7 +116,26 @@ describeWithMariadb("The manual's", () => {
       expect(await query(claim, { id: 1, token: 1 })).toMatchObject({ affectedRows: 0 });
     });
 
-    describe('with transfers', () => {
+    describe('with transfers that claim each row with the token of its key', () => {
+      class Transfers {
+        @Locked(['account:<from>', 'account:<to>'], { onLost: 'warn' })
+        async transfer(from: number, to: number, amount: number, paymentId: string): Promise<void> {
+          await race.slowWork();
+          await manager.transaction('READ COMMITTED', async (tx) => {
+            for (const id of [from, to].sort((a, b) => a - b)) {
+              await fencedUpdate(tx, Wallet, { id }, {}, currentLock(lockKey`account:${id}`));
+            }
+            if (await tx.existsBy(LedgerEntry, { paymentId })) return;
+            const { balance } = await tx.findOneByOrFail(Wallet, { id: from });
+            if (balance < amount) throw new Error('Insufficient funds');
+            await tx.decrement(Wallet, { id: from }, 'balance', amount);
+            const { affected } = await tx.increment(Wallet, { id: to }, 'balance', amount);
+            if (!affected) throw new Error('No such wallet');
+            await tx.insert(LedgerEntry, { paymentId, amount });
+          });
+        }
+      }
+
       let banks: [Transfers, Transfers];
 
       beforeEach(async () => {
@@ -120,15 +143,7 @@ describeWithMariadb("The manual's", () => {
           Wallet,
           [2, 3].map((id) => ({ id, balance: 0 })),
         );
-        const recipe = await importRecipe<{ Transfers: Type<Transfers> }>(
-          'docs/lock-type-reference.md',
-          'class Transfers',
-          {
-            given: { dataSource: manager.connection, Wallet, LedgerEntry, checkForFraud: race.slowWork },
-          },
-        );
-        const providers = [recipe.Transfers];
-        banks = await twoNodes(async () => (await fixture.module({ providers })).get(recipe.Transfers));
+        banks = await twoNodes(async () => (await fixture.module({ providers: [Transfers] })).get(Transfers));
       });
 
       const balances = async () => (await manager.find(Wallet, { order: { id: 'ASC' } })).map(({ balance }) => balance);
@@ -206,6 +221,65 @@ describeWithMariadb("The manual's", () => {
     });
   });
 
+  describe('top-up', () => {
+    const PAGE = 'docs/idempotent.md';
+    let manager: EntityManager;
+    let nodes: [TopUps, TopUps];
+
+    beforeEach(async () => {
+      manager = await tablesOf(Wallet, LedgerEntry);
+      await manager.insert(Wallet, { id: 1, balance: 100 });
+      manager.connection.subscribers.push({ beforeInsert: race.slowWork });
+      const recipe = await importRecipe<{ TopUps: Type<TopUps> }>(PAGE, 'class TopUps', {
+        given: { dataSource: manager.connection, Wallet, LedgerEntry },
+      });
+      const providers = [recipe.TopUps];
+      nodes = await twoNodes(async () =>
+        (await fixture.module({ providers, lock: { wait: '50s' } })).get(recipe.TopUps),
+      );
+    });
+
+    const balance = async () => manager.sum(Wallet, 'balance');
+
+    test('is credited once if it is repeated', async () => {
+      await race.repeat(nodes, async (node) => node.add('a', 1, 30));
+      expect(await balance()).toBe(130);
+    });
+
+    test('is credited once if its node is killed between the commit and the stored result', async () => {
+      await using folder = await temporaryFolder();
+      const node = ChildProcess.start(new URL('killed-top-up.mjs', import.meta.url), {
+        url: sharedRedisUrl(),
+        prefix: fixture.prefix,
+        databaseUrl: database.url,
+        recipe: await folder.write('recipe.js', compile(blockOf(PAGE, 'class TopUps'))),
+        schemas: { Wallet: Wallet.options, LedgerEntry: LedgerEntry.options },
+      });
+      fixture.closeLater(() => node.kill('SIGKILL'));
+      expect([(await node.exit()).signal, node.errors, await balance()]).toEqual(['SIGKILL', '', 130]);
+
+      const afterTransactionCommit = jest.fn<() => void>();
+      manager.connection.subscribers.push({ afterTransactionCommit });
+      for (const each of nodes) await each.add('a', 1, 30);
+      // The first retry has found no result, and run the work again.
+      expect(afterTransactionCommit).toHaveBeenCalledTimes(1);
+      expect(await balance()).toBe(130);
+    });
+
+    test('is credited once if its lock is lost', async () => {
+      const finish = await race.pause(async () => nodes[0].add('a', 1, 30));
+      await race.loseLock('top-up:a');
+      await nodes[1].add('a', 1, 30);
+      expect(await finish()).toMatchObject({ code: 'ER_DUP_ENTRY' });
+      expect(await balance()).toBe(130);
+    });
+
+    test('leaves no row for a missing wallet', async () => {
+      await expect(nodes[0].add('a', 2, 30)).rejects.toThrow('No such wallet');
+      expect(await manager.count(LedgerEntry)).toBe(0);
+    });
+  });
+
   describe('flash sale', () => {
     /** Starts two nodes whose purchases are slow between the check and the first write. */
     async function openSale(stock: number) {
@@ -255,7 +329,7 @@ describeWithMariadb("The manual's", () => {
     });
   });
 
-  describe('transaction inside a lock', () => {
+  describe('order of @Locked and @Transactional', () => {
     /** Starts two nodes whose purchases are slow after the check, and all credit the shop's wallet. */
     async function openShop() {
       const { connection: source } = await tablesOf(Wallet);
@@ -268,11 +342,13 @@ describeWithMariadb("The manual's", () => {
         await tx().increment(Wallet, { id: 1 }, 'balance', 1);
         return pay(tx(), `user ${userId}`);
       };
-      const { OrderService } = await importRecipe<{ OrderService: Type<Shop> }>(
-        'docs/transactions.md',
-        'class OrderService',
-        { given: { findPurchase, placeOrder } },
-      );
+      class OrderService {
+        @Locked('order:<0>:<1>')
+        @Transactional<TransactionalAdapterTypeOrm>({ isolationLevel: 'READ COMMITTED' })
+        async buy(...[userId]: [userId: number, voucherId: number]): Promise<unknown> {
+          return (await findPurchase(userId)) ?? placeOrder(userId);
+        }
+      }
       return twoNodes(async () => {
         const providers = [{ provide: DataSource, useValue: source }];
         const sources = { module: class Database {}, global: true, providers, exports: [DataSource] };
