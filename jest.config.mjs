@@ -46,7 +46,7 @@ export default {
   coverageProvider: 'v8',
   collectCoverageFrom: ['libs/redis-lock/src/**/*.ts', '!**/*.{spec,d}.ts'],
   coverageReporters: ['text-summary', 'lcov'],
-  testSequencer: here('scripts/test/longest-first.ts'),
+  testSequencer: here('scripts/test/longest-first.cjs'),
   projects: [
     { ...common, displayName: 'parallel', testMatch: ['**/!(*.serial).spec.ts', '!**/contract/versions.long.spec.ts'] },
     ...SERVER_VERSIONS.map((version) => ({
@@ -60,7 +60,7 @@ export default {
       ...common,
       displayName: 'serial',
       testMatch: ['**/*.serial.spec.ts'],
-      runner: here('scripts/test/serial-runner.ts'),
+      runner: here('scripts/test/serial-runner.cjs'),
     },
   ],
 };
