@@ -16,9 +16,13 @@ const LOADED_FILES = 10_000;
 const [, , url] = process.argv;
 
 /** @param decorators the first is on top */
-function decorate({ prototype }: Function, name: string, ...decorators: MethodDecorator[]) {
+function decorate({ prototype }: Function, name: string, ...decorators: Function[]) {
   const descriptor = Object.getOwnPropertyDescriptor(prototype, name);
-  Object.defineProperty(prototype, name, Reflect.decorate(decorators, prototype, name, descriptor));
+  Object.defineProperty(
+    prototype,
+    name,
+    Reflect.decorate(decorators as MethodDecorator[], prototype, name, descriptor),
+  );
 }
 
 /**
