@@ -2,19 +2,24 @@ import { nextStep } from '../../engine/holding/logical-clock.js';
 import type { MysqlTransaction, OrmFacts, Transaction } from '../holding/transaction.js';
 import type { ByHandTransaction } from './by-hand-transaction.js';
 
-/** How the transactions of one ORM work. `self` and `args` are those of the method that begins one. */
+/**
+ * How the transactions of one ORM work. A `tx` is the object that the ORM gives the app for one transaction. `self` and
+ * `args` are the `this` and the arguments of the ORM's method that has begun it.
+ */
 export interface OrmTransactions<Self = never, Tx = never> {
-  /** The name of a method of `tx` that opens a savepoint, and isn't inherited from the client. */
+  /**
+   * Set if `tx` has a method of its own that opens a savepoint, which then needs intercepting too: that method's name.
+   */
   readonly nestsOn?: string;
   /** Whether a callback that returns no promise goes on until it calls `tx.commit()` or `tx.rollback()`. */
   readonly awaitsCommit?: true;
   /** Whether `tx` collects changes, and sends them later. */
   readonly defersWrites?: true;
-  /** Returns the `tx` in which a call opens a savepoint. Without this, it's the call's `this`, if that is a `tx`. */
+  /** Returns the `tx` in which that method opens a savepoint. The default is `self`, as in `tx.transaction(…)`. */
   parent?(self: Self, args: readonly unknown[]): unknown;
-  /** Whether a callback runs in a transaction at all. */
+  /** False if an option, such as MikroORM's `propagation`, has run the callback without a transaction. */
   isInTransaction?(tx: Tx): boolean;
-  /** Follows the ways in which a `tx` can end, as far as its class doesn't. */
+  /** Called for each new `tx`, to intercept its commit and rollback if the watched class doesn't have those methods. */
   follow?(tx: Tx, followed: OrmTransaction, self: Self): void;
   /** Describes a transaction if it's on MySQL or MariaDB, without sending anything. */
   mysql?(tx: Tx, self: Self, args: never): MysqlTransaction | undefined;
@@ -44,12 +49,15 @@ export class OrmTransaction implements OrmFacts {
   /** Whether the library has rolled it back in place of a commit. */
   isRefused = false;
   private readonly beganAt = nextStep();
-  /** Whether the ORM has got as far as sending the commit. Only known for an ORM that flushes first. */
+  /** For MikroORM, whose `commit()` flushes first: whether that flush has succeeded, and the real commit has begun. */
   hasSentCommit = false;
   /** The commit that waits for the check of its locks, if there is one. */
   private delayedCommit: Promise<unknown> | undefined;
 
-  /** @param parent the one in which it's a savepoint. */
+  /**
+   * @param parent the one in which it's a savepoint. If the caller runs inside that, the two share their `transaction`.
+   * Otherwise the savepoint has one of its own.
+   */
   constructor(
     readonly transaction: Transaction,
     private readonly orm: OrmTransactions,
@@ -71,7 +79,7 @@ export class OrmTransaction implements OrmFacts {
     byTx.set(tx, this);
   }
 
-  /** Whether it's only a part of its {@link transaction}. */
+  /** Whether it's a savepoint that shares its parent's {@link transaction}, and so can't end that. */
   get isSavepoint(): boolean {
     return this.parent?.transaction === this.transaction;
   }
@@ -97,8 +105,8 @@ export class OrmTransaction implements OrmFacts {
 
   /**
    * Whether the application is calling `commit()` itself, so that the locks still have to be checked. When an ORM
-   * commits after a callback, that has been done. A transaction without a callback that was refused is always checked
-   * again.
+   * commits after a callback, that has been done. If we have given up the locks of a transaction without a callback,
+   * the app may still call `commit()` on it, and each such call must be refused.
    */
   get commitsByHand(): boolean {
     const { transaction } = this;
@@ -122,7 +130,8 @@ export class OrmTransaction implements OrmFacts {
   /** Runs in place of the ORM's rollback. */
   rollBack(send: () => unknown): unknown {
     const { transaction } = this;
-    // The app has called `commit()` without awaiting it, and has found the transaction unfinished because of our delay.
+    // The app hasn't awaited its `commit()`, and cleans up with `if (!tx.finished) tx.rollback()`. The transaction
+    // looks unfinished only because we're still checking its locks, so skip the rollback if the commit succeeds.
     if (this.delayedCommit)
       return this.delayedCommit.then(
         () => undefined,
@@ -147,8 +156,8 @@ export class OrmTransaction implements OrmFacts {
   }
 
   /**
-   * `beginning` refers to the `tx`, which is our key in `byTx`. V8 frees such an entry of a `WeakMap` only in a full
-   * garbage collection, so drop the reference.
+   * `beginning` refers to the `tx`, which is our key in `byTx`. If the value in a `WeakMap` refers to its key, V8 frees
+   * both only in a full garbage collection. So drop the reference.
    */
   onSettled(): void {
     this.beginning = undefined;

@@ -1,5 +1,6 @@
-// What follows a read from an old snapshot. If its call is awaited, the read throws, before the work can act on it. If
-// not, nobody would catch that error or repeat the work, so the read passes, and the writes after it throw instead.
+// A read under a lock is stale if its snapshot is older than that lock. If the transaction's callback awaits the locked
+// call, the read throws, before the work can act on it. If not, nobody would catch that error or repeat the work, so
+// the read passes, and the writes after it throw instead.
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { currentEvent, eventStep, guardingScopes } from '../../engine/holding/scope-context.js';
 import { LockTransactionError } from '../../shared/lock.errors.js';
@@ -7,7 +8,10 @@ import { Enlistment, rowGuardsOf } from '../holding/enlistment.js';
 import { HOW_TO_LOCK_FIRST } from '../holding/warnings.js';
 import type { RunnerTransaction, Sender } from './runner-transaction.js';
 
-/** The key of a transaction's own work among its senders. Listeners have the step of their event. */
+/**
+ * Statements in a transaction come from its own work, or from the listeners of an event that it emits. Each is a
+ * *sender*, with an ID: this one for the own work, and for listeners the step at which their event was emitted.
+ */
 const OWN_WORK = 0;
 
 /**
@@ -17,8 +21,9 @@ const OWN_WORK = 0;
 const staleCalls = new WeakMap<LockScope, Map<number, Error>>();
 
 /**
- * Whether a lock guards what the caller reads in a transaction. A listener's handle guards all that its emitter's
- * transaction sends, but the emitter's own reads must not be refused for it.
+ * Whether a lock guards what the caller reads in a transaction. A listener may call `acquire()` while its emitter's
+ * transaction is open. Such a lock has no async context, so it's tied to every statement of that transaction. But the
+ * emitter doesn't rely on it, so its reads must not be refused for that lock.
  */
 export function guardsCaller(guard: LockScope, transaction: RunnerTransaction): boolean {
   return isListenerIn(transaction) || (Enlistment.find(guard)?.eventStep ?? 0) < transaction.beganAt;
@@ -26,7 +31,7 @@ export function guardsCaller(guard: LockScope, transaction: RunnerTransaction): 
 
 /**
  * Called right before a read from an old snapshot is sent.
- * @param beganIn the method around the start of the transaction, if known.
+ * @param beganIn for the error's message: the decorated method inside which the transaction began, if any.
  * @throws LockTransactionError if the call is awaited.
  */
 export function onStaleRead(guard: LockScope, transaction: RunnerTransaction, beganIn: string | undefined): void {
@@ -39,8 +44,8 @@ export function onStaleRead(guard: LockScope, transaction: RunnerTransaction, be
   staleCalls.getOrInsertComputed(guard, () => new Map()).set(reader, refusal);
   if (throws) throw transaction.refuse(refusal);
   senderIn(transaction).refusal = refusal;
-  // The event carries a callback, through which the listener may pass on what it has read. So refuse the emitter's
-  // writes too.
+  // The event has a function, as in `emit('quote', { reply })`, through which the listener may pass on what it has
+  // read. So refuse the emitter's writes too.
   if (currentEvent()?.hasCallback) senderIn(transaction, OWN_WORK).refusal = refusal;
 }
 
@@ -54,8 +59,9 @@ export function onWrite(transaction: RunnerTransaction | undefined): void {
     return;
   }
   const steps = currentEvent()?.steps ?? [];
-  // Outside a transaction, a write is refused if a listener on the way here has read stale rows. Inside one, only that
-  // listener's reads in the same transaction count (see below), because a new transaction has a new snapshot.
+  // A listener may emit another event, and pass on stale rows in it. So a write outside a transaction is refused if any
+  // listener in that chain has read some. For a write in a transaction, only the chain's reads in that same transaction
+  // count (see below), because a new transaction has a new snapshot.
   const readers = transaction ? [OWN_WORK] : [OWN_WORK, ...steps];
   const ofCall = rowGuardsOf()
     .map((call) => refusalOf(call, readers))
@@ -72,7 +78,8 @@ export function onWrite(transaction: RunnerTransaction | undefined): void {
   // A listener may have passed a stale row on in another event, so the listeners that led to this one count too.
   const chain = [sender, ...steps.flatMap((step) => transaction.senders.get(step) ?? [])];
   const refusal = ofCall ?? chain.find((each) => each.refusal)?.refusal;
-  // If these senders have written before, refusing only this write would commit half of their work.
+  // If these senders have written before, refusing only this write would commit half of their work. So prevent the
+  // commit too.
   if (refusal && chain.some(({ hasWritten }) => hasWritten)) transaction.refuse(refusal);
   if (refusal) throw refusal;
   sender.hasWritten = true;
