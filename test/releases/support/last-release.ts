@@ -5,8 +5,8 @@ import { describeIf } from '../../support/redis.js';
 import { BuiltCommit } from './built-commit.js';
 import type { Checkout } from './checkout.js';
 
-/** 3.0.0, whose nodes run beside today's during a rolling update. */
-const LAST_RELEASE = new BuiltCommit('eab4947e76e2b809e5972a3705b687c78b2d2ec3');
+/** 4.0.0, whose nodes run beside today's during a rolling update. */
+const LAST_RELEASE = new BuiltCommit('2c9a3b99d3334bedd52e2ca2eed9e74685c00d8c');
 
 const BUILD_TIMEOUT_MS = 10 * 60_000;
 
