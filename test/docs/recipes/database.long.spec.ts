@@ -344,7 +344,7 @@ describeWithMariadb("The manual's", () => {
       };
       class OrderService {
         @Locked('order:<0>:<1>')
-        @Transactional<TransactionalAdapterTypeOrm>({ isolationLevel: 'READ COMMITTED' })
+        @Transactional<InstanceType<typeof TransactionalAdapterTypeOrm>>({ isolationLevel: 'READ COMMITTED' })
         async buy(...[userId]: [userId: number, voucherId: number]): Promise<unknown> {
           return (await findPurchase(userId)) ?? placeOrder(userId);
         }

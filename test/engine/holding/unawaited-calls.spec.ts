@@ -358,7 +358,7 @@ describe('A call whose await a callback hides', () => {
       return result;
     };
     const nest = async (client: LockClient) =>
-      client.run('order', async () => transaction(async () => await client.run('order', () => 'ran')));
+      client.run('order', async () => transaction(async () => client.run('order', () => 'ran')));
     expect(await rejection(nest(fixture.client()))).toMatchObject({
       code: 'LOCK_TIMEOUT',
       message: expect.stringContaining(`set "reentrant: true" only on the test's module`),
