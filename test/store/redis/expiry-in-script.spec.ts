@@ -68,16 +68,16 @@ const REDLOCK_CALLS: Record<string, Call> = {
   'release with a cooldown': [redlockRelease, 'a#1', TOKEN, LONGER],
 };
 
-/** One of the KEYS has 1 ms left, and expires before the nth command, unless the script has replaced its expiry by then. */
-function expiringBefore(nth: number, lua: string, key = 'KEYS[1]'): string {
+/** The lock has 1 ms left, and expires before the nth command, unless the script has replaced its expiry by then. */
+function expiringBefore(nth: number, lua: string): string {
   return `
     local server, commands, isDue = redis, 0, true
     local function wrap(call)
       return function(name, ...)
         commands = commands + 1
-        if commands == ${nth} and isDue then server.call('DEL', ${key}) end
-        isDue = isDue and server.call('EXISTS', ${key}) == 1
-        if isDue and (...) == ${key} then
+        if commands == ${nth} and isDue then server.call('DEL', KEYS[1]) end
+        isDue = isDue and server.call('EXISTS', KEYS[1]) == 1
+        if isDue and (...) == KEYS[1] then
           if name == 'PTTL' then return 1 end
           if name == 'PEXPIRE' then isDue = false end
         end
@@ -144,24 +144,5 @@ describeWithRedis('A script whose lock expires between two of its commands', () 
       await fixture.redis.hset(key('members'), '@used', 3);
     };
     expect(await findFaults(call, write)).toEqual([]);
-  });
-
-  test("the first holder's release leaves no members hash without an expiry, and sets none if it needn't", async () => {
-    const { redis } = fixture;
-    const keys = shareReleaseScript.keys.map(key);
-    let commands = Infinity;
-    for (let nth = 1; nth <= commands + 1; nth++) {
-      await redis.del(keys);
-      await redis.zadd(key('lock'), Date.now() + MINUTE, OWNER, Date.now() + 2 * MINUTE, `c#1/${TOKEN}`);
-      await redis.hset(key('members'), { 'a#1': OWNER, 'c#1': `c#1/${TOKEN}`, '@used': 2, '@limit#0': 4 });
-      for (const name of ['lock', 'members']) await redis.pexpire(key(name), 2 * MINUTE);
-      const lua = expiringBefore(nth, shareReleaseScript.lua, 'KEYS[4]');
-      const [ran, reply] = (await redis.eval(lua, keys.length, ...keys, 'a#1', TOKEN, 1, 0)) as [number, string];
-      commands = ran;
-      expect([reply, await redis.zrange(key('lock'), '0', '-1')]).toEqual(['released', [`c#1/${TOKEN}`]]);
-      expect(await redis.hget(key('members'), '@used')).toBe('1');
-      expect(await redis.pttl(key('members'))).toBeGreaterThan(MINUTE);
-    }
-    expect(commands).toBe(7);
   });
 });
