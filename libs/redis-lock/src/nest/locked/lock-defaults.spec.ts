@@ -10,3 +10,8 @@ test('an undefined option of a method or a subclass keeps the class default', ()
   const own = checkOptions({ ttl: undefined, fair: false }, 'Orders.pay', []);
   expect(withClassDefaults(own)(Orders).options).toEqual({ ttl: '2m', wait: '9s', fair: false });
 });
+
+test('is refused on a method, where it would do nothing', () => {
+  class Orders {}
+  expect(() => LockDefaults({ wait: '2s' })(Orders.prototype as never)).toThrow('Put it on the class');
+});

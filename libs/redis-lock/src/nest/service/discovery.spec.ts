@@ -77,3 +77,10 @@ test('sees the class of an instance that another library has put in place', asyn
   for (const wrapper of providersIn(modules).all.get(Plain) ?? []) wrapper.instance = new Made();
   expect([Plain, Made].filter((type) => providersIn(modules).all.has(type))).toEqual([Made]);
 });
+
+test('sees a provider that has replaced another under the same token', async () => {
+  const app = await Test.createTestingModule({ providers: [Plain] }).compile();
+  const modules = app.get(ModulesContainer);
+  providersIn(modules).all.get(Plain)?.[0]?.host?.addProvider({ provide: Plain, useValue: new Made() });
+  expect([Plain, Made].filter((type) => providersIn(modules).all.has(type))).toEqual([Made]);
+});

@@ -24,20 +24,24 @@ const scans = new WeakMap<ModulesContainer, Scan>();
  */
 export function providersIn(modules: ModulesContainer): Providers {
   const last = scans.get(modules);
-  if (last?.revision === revisionOf(modules) && last.instances.every(([each, was]) => Object.is(instanceOf(each), was)))
-    return last;
-  const fresh = scan(modules);
+  const wrappers = wrappersOf(modules);
+  const isSame = ([wrapper, instance]: Scan['instances'][number], index: number): boolean =>
+    wrapper === wrappers[index] && Object.is(instanceOf(wrapper), instance);
+  if (last?.revision === revisionOf(modules) && last.instances.every(isSame)) return last;
+  const fresh = scan(wrappers, revisionOf(modules));
   scans.set(modules, fresh);
   return fresh;
 }
 
-function scan(modules: ModulesContainer): Scan {
+function wrappersOf(modules: ModulesContainer): InstanceWrapper[] {
   const discovery = new DiscoveryService(modules);
+  return [...discovery.getProviders(), ...discovery.getControllers()];
+}
+
+function scan(providers: readonly InstanceWrapper[], revision: number): Scan {
   const all = new Map<Type, InstanceWrapper[]>();
   const decorated = new Map<Type, InstanceWrapper[]>();
-  const instances = [...discovery.getProviders(), ...discovery.getControllers()].map(
-    (each) => [each, instanceOf(each)] as const,
-  );
+  const instances = providers.map((each) => [each, instanceOf(each)] as const);
   for (const [wrapper, instance] of instances) {
     if (instance === FAILED) continue;
     const type = [(instance as object | undefined)?.constructor, wrapper.metatype].find(isClass);
@@ -46,7 +50,7 @@ function scan(modules: ModulesContainer): Scan {
     wrappers.push(wrapper);
     if (isDecorated(type.prototype as object)) decorated.set(type, wrappers);
   }
-  return { all, decorated, instances, revision: revisionOf(modules) };
+  return { all, decorated, instances, revision };
 }
 
 /** A number that grows with each provider, controller and decorator. */
