@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Janitor } from './janitor.ts';
+import { Janitor } from './janitor.mjs';
 import { root, run } from './run.mjs';
 
 const CACHE = 'node_modules/.cache';

@@ -2,7 +2,7 @@ import { spawn, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Janitor } from './janitor.ts';
+import { Janitor } from './janitor.mjs';
 
 /** A child process that is killed however this process exits, and that doesn't keep this process alive. */
 export class Child {

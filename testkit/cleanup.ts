@@ -37,7 +37,7 @@ export class Cleanup {
   }
 }
 
-/** Runs the cleanup when a signal terminates the program. After SIGKILL, janitor.ts kills the child processes. */
+/** Runs the cleanup when a signal terminates the program. After SIGKILL, janitor.mjs kills the child processes. */
 export function cleanUpOnSignals(cleanup: Cleanup) {
   const end = (code: number) => void cleanup.run().finally(() => process.exit(code));
   process

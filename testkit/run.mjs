@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Janitor } from './janitor.ts';
+import { Janitor } from './janitor.mjs';
 
 /** The repository's root folder, so that scripts work from any working directory. */
 export const root = fileURLToPath(new URL('../', import.meta.url));

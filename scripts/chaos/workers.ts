@@ -7,7 +7,7 @@ import { COMPILE_CACHE } from '../../testkit/compile-cache.ts';
 import { clock } from '../../testkit/history/critical-section.ts';
 import { holdsOf } from '../../testkit/history/history.ts';
 import type { Paid } from '../../testkit/history/payments.ts';
-import { Janitor } from '../../testkit/janitor.ts';
+import { Janitor } from '../../testkit/janitor.mjs';
 
 const SCRIPT = fileURLToPath(new URL('../../testkit/history/worker.ts', import.meta.url));
 

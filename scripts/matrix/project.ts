@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { Janitor } from '../../testkit/janitor.ts';
+import { Janitor } from '../../testkit/janitor.mjs';
 import { run } from '../../testkit/run.mjs';
 
 /** A command can be the whole quick suite. */

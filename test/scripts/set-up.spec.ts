@@ -12,7 +12,7 @@ const ROOT = new URL('../../', import.meta.url);
 /** A set-up whose program starts another that never ends, as an `npm ci` that has much to do. The port where it listens is in `<name>.port`. */
 const SET_UP = `
   import { oneAtATime } from '${new URL('scripts/setup/one-at-a-time.mjs', ROOT).href}';
-  import { Janitor } from '${new URL('testkit/janitor.ts', ROOT).href}';
+  import { Janitor } from '${new URL('testkit/janitor.mjs', ROOT).href}';
   import { run } from '${new URL('testkit/run.mjs', ROOT).href}';
   const [name] = process.argv.slice(1);
   const program = \`const server = require('net').createServer().listen(0, '127.0.0.1', () =>

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Child } from '../child.ts';
 import { freePort } from './free-port.ts';
-import { Janitor } from '../janitor.ts';
+import { Janitor } from '../janitor.mjs';
 
 /** A very busy machine can take more than 30 s. A process that exits is noticed at once. */
 export const readyWithinMs = 120_000;

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, realpath, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { Janitor } from '../../../testkit/janitor.ts';
+import { Janitor } from '../../../testkit/janitor.mjs';
 import { npm, run } from '../../../testkit/run.mjs';
 import { oneAtATime } from '../../../scripts/setup/one-at-a-time.mjs';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Janitor } from '../../../testkit/janitor.ts';
+import { Janitor } from '../../../testkit/janitor.mjs';
 import { root, run } from '../../../testkit/run.mjs';
 import { Checkout } from './checkout.js';
 

@@ -1,6 +1,5 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import type { Socket } from 'node:net';
 
 // Kills the process group, or only the process if it isn't a group leader.
 const script = `
@@ -17,7 +16,7 @@ export class Janitor {
   #shell;
   #exited;
 
-  /** @param folder deleted recursively during cleanup */
+  /** @param {string} [folder] deleted recursively during cleanup */
   constructor(folder = '') {
     // Detached, so that Ctrl-C doesn't kill the shell before it can clean up.
     this.#shell = spawn('/bin/sh', ['-c', script, 'janitor', folder], {
@@ -26,15 +25,15 @@ export class Janitor {
       cwd: '/',
     });
     this.#shell.unref();
-    const pipe = this.#shell.stdin as Socket;
+    const pipe = /** @type {import('node:net').Socket} */ (this.#shell.stdin);
     pipe.unref();
     pipe.on('error', () => {}); // writes fail if the shell was killed
     // Windows has no /bin/sh, so there a child process outlives a killed parent.
     this.#exited = once(this.#shell, 'exit').catch(() => {});
   }
 
-  /** @param pid the process to kill at the end; undefined when it has ended */
-  watch(pid: number | undefined) {
+  /** @param {number | undefined} pid the process to kill at the end; undefined when it has ended */
+  watch(pid) {
     this.#shell.stdin?.write(`${pid ?? ''}\n`);
   }
 
