@@ -108,6 +108,39 @@ export function describeByHand(orms: OrmFixture): void {
       expect(await tables.numbers()).toEqual([1, 2, 3]);
     });
 
+    test('under a lock lets no second call in beside one that still runs at the commit', async () => {
+      const node = await orms.node();
+      const steps: string[] = [];
+      const [entered, mayEnd] = [deferred(), deferred()];
+      const call = async (work: () => unknown) => node.service.locked(work);
+      const first = async () => call(async () => [entered.resolve(), await mayEnd.promise, steps.push('first')]);
+      const second = async (commit: () => Promise<unknown>) => {
+        await entered.promise;
+        await commit();
+        await Promise.all([call(() => steps.push('second')), nest.isLocked('invoice').then(() => mayEnd.resolve())]);
+      };
+      await call(async () => {
+        const { tx, commit } = await node.orm.begin!();
+        await addInvoice(node, tx);
+        await Promise.all([first(), second(commit)]);
+      });
+      expect(steps).toEqual(['first', 'second']);
+    });
+
+    test('under a lock lets in calls from a transaction with a callback, and the calls after that', async () => {
+      const node = await orms.node({ wait: '2s' });
+      const { orm, service } = node;
+      await service.locked(async () =>
+        byHand(orm, async (tx) => {
+          await addInvoice(node, tx);
+          await orm.transaction(async (own) => service.locked(async () => orm.pay(own, 'own'), own));
+          await service.locked(async () => orm.transaction(async (own) => service.locked(() => 1, own)));
+          await addInvoice(node, tx, null);
+        }),
+      );
+      expect([await tables.numbers(), await tables.payments()]).toEqual([[1, 2], ['own']]);
+    });
+
     test('lets in a listener that is handed it', async () => {
       const node = await orms.node({ wait: '5s' });
       const heard = deferred<unknown>();

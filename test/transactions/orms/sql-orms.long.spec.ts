@@ -8,7 +8,7 @@ import { deferred } from '../../support/wait-for.js';
 import { DatabaseFixture } from '../support/database.js';
 import { Declined } from '../support/openers.js';
 import { describeByHand } from './by-hand-rules.js';
-import { byHand as inByHand, decline, elsewhere, OrmFixture, type OrmName } from './orm-fixture.js';
+import { byHand as inByHand, decline, elsewhere, OrmFixture, Service, type OrmName } from './orm-fixture.js';
 import { describeOrmRules, describeSavepoints } from './orm-rules.js';
 
 const WITH_SAVEPOINTS: OrmName[] = ['Prisma 7', 'Prisma 8', 'Drizzle', 'Knex', 'Sequelize', 'MikroORM'];
@@ -178,6 +178,25 @@ describeWithRedis('Other ORMs', () => {
           await tx.commit();
         });
         expect(await database.numbers()).toEqual([1, 2]);
+      });
+
+      test('a callback that goes on without a promise is drained before the shutdown hooks', async () => {
+        const orm = await orms.open();
+        const order: string[] = [];
+        const hook = { provide: 'hook', useValue: { beforeApplicationShutdown: () => order.push('hook') } };
+        const { providers, imports } = orms.partsWith(orm);
+        const app = await fixture.module({ imports, providers: [...providers, hook] });
+        const called = deferred();
+        const work = async (tx: unknown) => {
+          await app.get(Service).locked(() => 1, tx);
+          called.resolve();
+          await orm.pay(tx, 'late');
+          order.push('work');
+        };
+        const working = orm.transaction((tx) => void work(tx).then(tx.commit, tx.rollback));
+        await called.promise;
+        await Promise.all([working, app.close()]);
+        expect(order).toEqual(['work', 'hook']);
       });
 
       test('a rollback after a commit by hand changes nothing', async () => {

@@ -51,6 +51,16 @@ export class Mutex {
     }
   }
 
+  /** Runs a callback once the holder and the present waiters have left. The mutex must be locked. */
+  whenFree(callback: () => void): void {
+    const grant = (): void => {
+      this.leave();
+      callback();
+    };
+    const turn: Turn = { granted: false, grant };
+    turn.link = this.queue.add(turn);
+  }
+
   /** Passes the mutex to the next waiter, or unlocks it. */
   leave(): void {
     const next = this.queue.first;
