@@ -59,6 +59,15 @@ describeWithRedis('Other ORMs', () => {
           for (const attempt of ['retry', 'repeat']) await inByHand(orm, async (tx) => pay(tx, attempt));
           expect([await database.payments(), await fixture.isLocked('invoice')]).toEqual([['retry'], false]);
         });
+
+        test('that is never ended keeps nothing after the commit', async () => {
+          const { orm, service } = await orms.node();
+          await inByHand(orm, async (tx) => {
+            const { inner } = await savepoint(orm.client, tx);
+            await service.locked(async () => orm.pay(inner, 'paid'), inner);
+          });
+          expect([await database.payments(), await fixture.lockedKeys()]).toEqual([['paid'], []]);
+        });
       });
     });
 
