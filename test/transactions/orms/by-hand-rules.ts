@@ -124,7 +124,34 @@ export function describeByHand(orms: OrmFixture): void {
         await addInvoice(node, tx);
         await Promise.all([first(), second(commit)]);
       });
-      expect(steps).toEqual(['first', 'second']);
+      expect([steps, orms.warned()]).toEqual([['first', 'second'], []]);
+    });
+
+    test('under a lock may commit between two calls of a parallel transaction with a callback', async () => {
+      const { orm, service } = await orms.node({ wait: '2s' });
+      const pay = async (tx: unknown, attempt: string) => service.locked(async () => orm.pay(tx, attempt), tx);
+      await service.locked(async () => {
+        const { tx, commit } = await orm.begin!();
+        await pay(tx, 'by hand');
+        await orm.transaction(async (own) => [await pay(own, 'before'), await commit(), await pay(own, 'after')]);
+      });
+      expect((await tables.payments()).toSorted()).toEqual(['after', 'before', 'by hand']);
+    });
+
+    test('under a lock keeps the turn of a call that a transaction with a callback keeps too', async () => {
+      const node = await orms.node({ wait: '2s' });
+      const { orm, service } = node;
+      await service.locked(async () =>
+        byHand(orm, async (tx) => {
+          await orm.transaction(async (own) => {
+            await service.locked(async () => addInvoice(node, tx), own);
+            await addInvoice(node, tx);
+            await addInvoice(node, tx, null);
+          });
+          await addInvoice(node, tx);
+        }),
+      );
+      expect(await tables.numbers()).toEqual(upTo(4));
     });
 
     test('under a lock lets in calls from a transaction with a callback, and the calls after that', async () => {

@@ -189,6 +189,27 @@ describeWithRedis('Other ORMs', () => {
         expect(await database.numbers()).toEqual([1, 2]);
       });
 
+      test('a callback that passes its tx on and goes on takes turns with a parallel transaction', async () => {
+        const { orm, service, locks } = await orms.node();
+        const added = deferred();
+        const add = async (tx: unknown) =>
+          locks.run('invoice', async () => orm.addInvoice(tx, (await orm.countInvoices(tx)) + 1), { reentrant: true });
+        const work = async (tx: { raw(sql: string): unknown }) => {
+          await orm.countInvoices(tx);
+          await elsewhere(async () => service.once(() => 1, tx));
+          await add(tx);
+          added.resolve();
+          await tx.raw('SELECT pg_sleep(0.2)');
+        };
+        await service.locked(async () =>
+          Promise.all([
+            orm.transaction((tx) => void work(tx).then(tx.commit, tx.rollback)),
+            added.promise.then(async () => orm.transaction(add)),
+          ]),
+        );
+        expect(await database.numbers()).toEqual([1, 2]);
+      });
+
       test('a callback that goes on without a promise is drained before the shutdown hooks', async () => {
         const orm = await orms.open();
         const order: string[] = [];

@@ -16,7 +16,9 @@ interface Turn {
 }
 
 /** An in-process mutex that admits one caller at a time, in order of arrival. */
-export class Mutex {
+export class Mutex<Holder = unknown> {
+  /** Whoever was last given a turn, as noted by its user. That turn may be over. */
+  latest: Holder | undefined;
   private taken = false;
   private readonly queue = new LinkedList<Turn>();
 
@@ -49,16 +51,6 @@ export class Mutex {
       if (turn.granted) this.leave();
       throw error;
     }
-  }
-
-  /** Runs a callback once the holder and the present waiters have left. The mutex must be locked. */
-  whenFree(callback: () => void): void {
-    const grant = (): void => {
-      this.leave();
-      callback();
-    };
-    const turn: Turn = { granted: false, grant };
-    turn.link = this.queue.add(turn);
   }
 
   /** Passes the mutex to the next waiter, or unlocks it. */
