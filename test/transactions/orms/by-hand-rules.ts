@@ -168,6 +168,23 @@ export function describeByHand(orms: OrmFixture): void {
       expect([await tables.numbers(), await tables.payments()]).toEqual([[1, 2], ['own']]);
     });
 
+    test('under a lock leaves the warning for a call that outlives the holder', async () => {
+      const node = await orms.node();
+      const [entered, mayEnd] = [deferred(), deferred()];
+      const work = async () => [entered.resolve(), await mayEnd.promise];
+      let late: Promise<unknown> | undefined;
+      await node.service.locked(async () =>
+        byHand(node.orm, async (tx) => {
+          await addInvoice(node, tx);
+          late = node.locks.run('invoice', work, { reentrant: true });
+          await entered.promise;
+        }),
+      );
+      mayEnd.resolve();
+      await late;
+      expect(orms.warned()).toEqual(['NESTED_CALL_NOT_AWAITED']);
+    });
+
     test('lets in a listener that is handed it', async () => {
       const node = await orms.node({ wait: '5s' });
       const heard = deferred<unknown>();
@@ -187,8 +204,8 @@ export function describeByHand(orms: OrmFixture): void {
       ];
       await expect(byHand(node.orm, work)).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
       expect(nest.logs.of('warn')).toEqual([expect.stringMatching(/^\[KEPT_BY_TRANSACTION].*handed tx.*holdLocks/)]);
-      await holdLocks(async () => byHand(node.orm, work));
-      expect(await tables.numbers()).toEqual([1]);
+      await holdLocks(async () => [await byHand(node.orm, work), await byHand(node.orm, work)]);
+      expect(await tables.numbers()).toEqual([1, 2]);
     });
 
     test('keeps nothing of a call in locks.detached(), or after its end', async () => {

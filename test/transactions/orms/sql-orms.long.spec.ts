@@ -176,18 +176,21 @@ describeWithRedis('Other ORMs', () => {
         expect(await database.payments()).toEqual([]);
       });
 
-      test('a callback that only passes its tx on counts as none', async () => {
-        const { orm, service, addInvoice } = await orms.node({ wait: '2s' });
-        await service.locked(async () => {
-          const { tx } = await new Promise<{ tx: { commit(): Promise<void> } }>(
-            (resolve) => void orm.transaction((given) => resolve({ tx: given as never })),
-          );
-          await service.locked(async () => orm.addInvoice(tx, 1), tx);
-          await addInvoice(tx);
-          await tx.commit();
-        });
-        expect(await database.numbers()).toEqual([1, 2]);
-      });
+      test.each([{}, { reentrant: true }])(
+        'a callback that only passes its tx on counts as none, with %j',
+        async (options) => {
+          const { orm, service, addInvoice } = await orms.node({ wait: '2s', ...options });
+          await service.locked(async () => {
+            const { tx } = await new Promise<{ tx: { commit(): Promise<void> } }>(
+              (resolve) => void orm.transaction((given) => resolve({ tx: given as never })),
+            );
+            await service.locked(async () => orm.addInvoice(tx, 1), tx);
+            await addInvoice(tx);
+            await tx.commit();
+          });
+          expect(await database.numbers()).toEqual([1, 2]);
+        },
+      );
 
       test('a callback that passes its tx on and goes on takes turns with a parallel transaction', async () => {
         const { orm, service, locks } = await orms.node();

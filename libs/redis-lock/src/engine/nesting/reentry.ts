@@ -103,6 +103,9 @@ export class Reentry {
     const holder = findScope(({ hold }) => hold === parent.hold);
     // Without a running call, only a transaction keeps the lock.
     if (!holder && !parent.awaiter && this.deps.retainer.admits(parent)) return undefined;
+    // The caller only passes through a parked scope, so the kept one around it decides.
+    const outer = !holder && parent.isParked ? parent.parent : undefined;
+    if (outer?.isRetained && outer.running) return this.untilAwaited(request, outer);
     return untilAwaitedBy(holder ?? parent, request, this.deps.settings.slowWaitMs);
   }
 

@@ -113,7 +113,7 @@ class CallWithCallback implements CallbackSteps {
   onReturn(result: unknown): unknown {
     const isAsync = isThenable(result);
     if (this.followed) this.followed.isAsync = isAsync;
-    if (this.attempts && this.transaction instanceof ByHandTransaction) this.transaction.outlivesCallback = !isAsync;
+    if (this.attempts && this.transaction instanceof ByHandTransaction) this.transaction.mayOnlyPassTx = !isAsync;
     const endsAttempt = this.transaction.isOpen && (isAsync || !this.follower.orm.awaitsCommit);
     return this.link.from(this.attempts && endsAttempt ? this.attempts.onReturn(result) : result);
   }
