@@ -86,15 +86,10 @@ describeWithRedisServer('Features built on locks:', () => {
       },
     );
 
-    test('a value of Temporal reaches the other version as its text', async () => {
-      await first.locks.idempotent('payment', () => [Temporal.PlainDate.from('2027-01-31')]);
-      expect(await second.locks.idempotent('payment', () => ['ran again'])).toEqual(['2027-01-31']);
-    });
-
-    test('a result with a BigInt is refused by the other version, which repeats no work', async () => {
-      await Promise.allSettled([first.locks.idempotent('payment', () => 1n)]);
-      const code = first.checkout === release ? 'LOCK_ANSWER_NOT_KEPT' : 'LOCK_UNAVAILABLE';
-      await expect(second.locks.idempotent('payment', () => 'ran again')).rejects.toMatchObject({ code });
+    test('a value of Temporal and a BigInt reach the other version as they were', async () => {
+      await first.locks.idempotent('payment', () => [Temporal.PlainDate.from('2027-01-31'), 1n]);
+      const [date, amount] = await second.locks.idempotent<unknown[]>('payment', () => ['ran again']);
+      expect([date instanceof Temporal.PlainDate, String(date), amount]).toEqual([true, '2027-01-31', 1n]);
     });
 
     test.each([
