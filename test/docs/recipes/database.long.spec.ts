@@ -270,7 +270,8 @@ describeWithMariadb("The manual's", () => {
       const finish = await race.pause(async () => nodes[0].add('a', 1, 30));
       await race.loseLock('top-up:a');
       await nodes[1].add('a', 1, 30);
-      expect(await finish()).toMatchObject({ code: 'ER_DUP_ENTRY' });
+      // With snapshot isolation, MariaDB already refuses the insert because the row is newer than the snapshot.
+      expect(await finish()).toMatchObject({ code: expect.stringMatching(/^ER_(DUP_ENTRY|CHECKREAD)$/) });
       expect(await balance()).toBe(130);
     });
 
