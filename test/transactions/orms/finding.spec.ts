@@ -108,6 +108,14 @@ describeWithRedis("An ORM's client", () => {
     await expect(client.transaction(async () => Promise.reject(new RangeError()))).rejects.toThrow(RangeError);
   });
 
+  test('that is not found is noticed by a tx that is a plain object, as in Prisma 8.1', async () => {
+    const service = (await fixture.module({ providers: [Service] })).get(Service);
+    const tx = { orm: {}, transaction() {}, execute() {}, query() {}, invalidated: false };
+    await expect(service.locked(() => 1, tx)).rejects.toMatchObject({ reason: 'notWatched' });
+    tx.invalidated = true;
+    expect([await service.locked(() => 1, tx), await service.locked(() => 2, { invalidated: false })]).toEqual([1, 2]);
+  });
+
   test('with a synchronous driver returns at once, and commits nothing under a lost lock', async () => {
     const client = newClient();
     const locks = (await fixture.module({ providers: [{ provide: 'DATABASE', useValue: client }] })).get(LockService);

@@ -69,6 +69,11 @@ export const PRISMA_8: Orm = {
   transactions: { nestsOn: 'transaction' },
 };
 
+/** Since Prisma 8.1, a `tx` is a plain object, whose prototype shows nothing. */
+export function mayBePlainPrismaTx(value: object): boolean {
+  return Object.hasOwn(value, 'invalidated');
+}
+
 /** Prisma generates its client into any folder of the app, so only the name of its export shows it. */
 export const GENERATED_CLIENT = { file: /[\\/](?:client|index)\.c?js$/u, exportName: 'PrismaClient' } as const;
 
