@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 // Tests a copy of the checkout on the newest release of each package that `PEERS` matches, whatever is pinned.
+import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { CheckoutCopy } from '../../testkit/checkout-copy.ts';
@@ -48,6 +49,14 @@ const STEPS = [
   ['npm', 'run', 'matrix', '--', '--latest', '--only', MATRIX_ROWS.join(',')],
 ];
 
+const PRISMA_DRIVER = '@prisma/orm-postgres';
+
+/** Prisma's command refuses any other version of the driver than its own, and the driver may be released first. */
+function driverOfNewestPrisma(): string {
+  const json = execFileSync('npm', ['view', 'prisma@latest', 'dependencies', '--json'], { encoding: 'utf8' });
+  return JSON.parse(json)[PRISMA_DRIVER];
+}
+
 const copy = await CheckoutCopy.make();
 const manifest = (folder: string) => JSON.parse(readFileSync(join(copy.folder, folder, 'package.json'), 'utf8'));
 const pinned = { ...manifest('.').devDependencies, ...manifest('apps/flash-sale').dependencies };
@@ -61,7 +70,9 @@ rmSync(join(copy.folder, 'node_modules/@nestjs/schedule/node_modules/cron'), { r
 // The other ORMs have a folder of their own, where Prisma 6 and 7 keep their major version.
 for (const workspace of ['.', 'prisma6', 'prisma7', 'prisma8']) {
   const range = { prisma6: '6', prisma7: '7' }[workspace] ?? 'latest';
-  const names = Object.keys(manifest(join(ORM_PACKAGES, workspace)).dependencies).map((name) => `${name}@${range}`);
+  const names = Object.keys(manifest(join(ORM_PACKAGES, workspace)).dependencies).map(
+    (name) => `${name}@${name === PRISMA_DRIVER ? driverOfNewestPrisma() : range}`,
+  );
   const where = ['--prefix', ORM_PACKAGES, ...(workspace === '.' ? [] : ['--workspace', workspace])];
   if ((await copy.run('npm', ['install', '--package-lock-only', '--no-audit', ...where, ...names])) !== 0)
     process.exit(1);
