@@ -110,9 +110,12 @@ describeWithRedis("An ORM's client", () => {
 
   test('that is not found is noticed by a tx that is a plain object, as in Prisma 8.1', async () => {
     const service = (await fixture.module({ providers: [Service] })).get(Service);
-    const tx = { orm: {}, transaction() {}, execute() {}, query() {}, invalidated: false };
+    const fake = { orm: {}, transaction() {}, execute() {}, query() {}, invalidated: false };
+    let hasEnded = false;
+    const tx = Object.defineProperty({ ...fake }, 'invalidated', { get: () => hasEnded });
+    expect(await service.locked(() => 1, fake)).toBe(1);
     await expect(service.locked(() => 1, tx)).rejects.toMatchObject({ reason: 'notWatched' });
-    tx.invalidated = true;
+    hasEnded = true;
     expect([await service.locked(() => 1, tx), await service.locked(() => 2, { invalidated: false })]).toEqual([1, 2]);
   });
 

@@ -69,9 +69,9 @@ export const PRISMA_8: Orm = {
   transactions: { nestsOn: 'transaction' },
 };
 
-/** Since Prisma 8.1, a `tx` is a plain object, whose prototype shows nothing. */
+/** Since Prisma 8.1, a `tx` is a plain object, whose prototype shows nothing. It has a getter where a test's fake has a value. */
 export function mayBePlainPrismaTx(value: object): boolean {
-  return Object.hasOwn(value, 'invalidated');
+  return Object.getOwnPropertyDescriptor(value, 'invalidated')?.get !== undefined;
 }
 
 /** Prisma generates its client into any folder of the app, so only the name of its export shows it. */
