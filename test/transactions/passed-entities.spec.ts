@@ -120,6 +120,16 @@ describeWithRedis('Saving an entity under a lock', () => {
         async ({ manager, load, pass }) =>
           manager.transaction(async (tx) => pass(await load(tx, { lock: { mode: 'pessimistic_write' } }), tx)),
       ],
+      ...[' for update', '\nFOR UPDATE', ' LOCK IN SHARE MODE'].map(
+        (clause): [string, (given: Given) => Promise<unknown>] => [
+          `read after a SELECT with ${JSON.stringify(clause)}`,
+          async ({ manager, load, pass }) =>
+            manager.transaction('READ COMMITTED', async (tx) => {
+              await tx.query(`select id from invoice${clause}`);
+              await pass(await load(tx), tx);
+            }),
+        ],
+      ),
       [
         'a DTO',
         async ({ invoices, manager }) => {

@@ -25,6 +25,8 @@ interface Orm {
   savepoint?: (tx: any, work: Work) => Promise<unknown>;
   /** Begins a transaction without a callback. */
   begin?: () => Promise<ByHand>;
+  /** Sends SQL. Only the ORMs that run on MySQL have it. */
+  raw?: (tx: any, sql: string) => PromiseLike<unknown>;
   countInvoices: (tx: any) => PromiseLike<number>;
   addInvoice: (tx: any, number: number) => PromiseLike<unknown>;
   pay: (tx: any, name: string) => PromiseLike<unknown>;
@@ -71,6 +73,7 @@ const prisma =
       root: client,
       transaction: (work) => client.$transaction(work, optionsFor(url, namesLevel, 'ReadCommitted')),
       ...(folder !== 'prisma6' && { savepoint: (tx, work) => tx.$transaction(work) }),
+      raw: (tx, sql) => tx.$executeRawUnsafe(sql),
       countInvoices: (tx) => tx.invoice.count(),
       addInvoice: (tx, number) => tx.invoice.create({ data: { number } }),
       pay: (tx, name) => tx.payment.create({ data: { name } }),
@@ -114,6 +117,7 @@ async function drizzle(url: string, namesLevel = true): Promise<Orm> {
     root: client,
     transaction: (work) => client.transaction(work, options),
     savepoint: (tx, work) => tx.transaction(work),
+    raw: (tx, sql) => tx.execute(sql),
     countInvoices: async (tx) => (await tx.select().from(invoice)).length,
     addInvoice: (tx, number) => tx.insert(invoice).values({ number }),
     pay: (tx, name) => tx.insert(payment).values({ name }),
@@ -122,7 +126,7 @@ async function drizzle(url: string, namesLevel = true): Promise<Orm> {
 }
 
 async function kysely(url: string, namesLevel = true): Promise<Orm> {
-  const { Kysely, MysqlDialect, PostgresDialect } = await imported('kysely');
+  const { CompiledQuery, Kysely, MysqlDialect, PostgresDialect } = await imported('kysely');
   const dialect = isMysql(url)
     ? new MysqlDialect({ pool: required('mysql2').createPool(url) })
     : new PostgresDialect({ pool: new (required('pg').Pool)({ connectionString: url }) });
@@ -137,6 +141,7 @@ async function kysely(url: string, namesLevel = true): Promise<Orm> {
       const tx = await withLevel(client.startTransaction()).execute();
       return { tx, commit: () => tx.commit().execute(), rollBack: () => tx.rollback().execute() };
     },
+    raw: (tx, sql) => tx.executeQuery(CompiledQuery.raw(sql)),
     countInvoices: async (tx) => (await tx.selectFrom('invoice').selectAll().execute()).length,
     addInvoice: (tx, number) => tx.insertInto('invoice').values({ number }).execute(),
     pay: (tx, name) => tx.insertInto('payment').values({ name }).execute(),
@@ -152,6 +157,7 @@ async function knex(url: string, namesLevel = true): Promise<Orm> {
     transaction: (work) => client.transaction(work, optionsFor(url, namesLevel)),
     begin: async () => byHand(await client.transaction(optionsFor(url, namesLevel))),
     savepoint: (tx, work) => tx.transaction(work),
+    raw: (tx, sql) => tx.raw(sql),
     countInvoices: async (tx) => (await tx('invoice')).length,
     addInvoice: (tx, number) => tx('invoice').insert({ number }),
     pay: (tx, name) => tx('payment').insert({ name }),
@@ -174,6 +180,7 @@ async function sequelize(url: string, namesLevel = true): Promise<Orm> {
     transaction: (work) => client.transaction(options(), work),
     begin: async () => byHand(await client.transaction(options())),
     savepoint: (transaction, work) => client.transaction({ transaction }, work),
+    raw: (transaction, sql) => client.query(sql, { transaction }),
     countInvoices: (transaction) => Invoice.count({ transaction }),
     addInvoice: (transaction, number) => Invoice.create({ number }, { transaction }),
     pay: (transaction, name) => Payment.create({ name }, { transaction }),
@@ -200,6 +207,7 @@ async function mikroOrm(clientUrl: string, namesLevel = true): Promise<Orm> {
       return byHand(em);
     },
     savepoint: (em, work) => em.transactional(work),
+    raw: (em, sql) => em.execute(sql),
     countInvoices: (em) => em.count(Invoice),
     addInvoice: (em, number) => em.persist(em.create(Invoice, { number })).flush(),
     pay: async (em, name) => void em.create(Payment, { name }),

@@ -196,6 +196,23 @@ export function describeByHand(orms: OrmFixture): void {
       expect(await tables.numbers()).toEqual([1]);
     });
 
+    test.each([
+      ['a plain lock', 'locked'],
+      ['a read lock', 'reading'],
+    ] as const)('says why a call is skipped while it keeps %s, but not while a call runs', async (_, method) => {
+      const { orm, service, locks } = await orms.node();
+      const skip = async () =>
+        elsewhere(async () =>
+          method === 'locked' ? locks.tryRun('invoice', () => 1) : locks.readWrite('invoice').write.tryRun(() => 1),
+        );
+      await byHand(orm, async (tx) => {
+        await service[method](() => 1, tx);
+        expect([await service[method](skip, tx), orms.warned()]).toMatchObject([{ ran: false }, []]);
+        expect(await skip()).toMatchObject({ ran: false });
+      });
+      expect(nest.logs.of('warn')).toEqual([expect.stringMatching(/^\[KEPT_BY_TRANSACTION].*skipped.*handed tx/)]);
+    });
+
     test('makes a call that is not handed it wait, unless it is inside holdLocks', async () => {
       const node = await orms.node();
       const work = async (tx: unknown) => [

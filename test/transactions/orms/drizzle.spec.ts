@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { MySqlDatabase, MySqlDialect } from 'drizzle-orm/mysql-core';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
 import { rejection } from '../../support/assertions/outcomes.js';
 import { describeWithMariadb, describeWithRedis } from '../../support/servers/redis.js';
@@ -23,8 +24,29 @@ describeWithRedis('Drizzle', () => {
       const wait = async () => rejection(orm.transaction(async () => service.locked(() => 1)));
       expect(await Promise.all([wait(), wait()])).toMatchObject([{ code: 'LOCK_TIMEOUT' }, { code: 'LOCK_TIMEOUT' }]);
       expect(fixture.logs.of('warn')).toEqual([
-        expect.stringMatching(/^\[POOL_EXHAUSTED].*pool may be full.*before the/),
+        expect.stringMatching(/^\[POOL_EXHAUSTED].*2 transactions in this process were waiting.*Put the keys on/),
       ]);
+    });
+
+    test('a single waiter is not said to fill the pool, even inside two transactions', async () => {
+      const { orm, service } = await orms.node({ wait: '1s' });
+      await fixture.lockElsewhere('invoice');
+      const waiting = orm.transaction(async () => orm.transaction(async () => service.locked(() => 1)));
+      expect([await rejection(waiting), orms.warned()]).toMatchObject([{ code: 'LOCK_TIMEOUT' }, []]);
+    });
+
+    test("a driver that ignores a transaction's level is asked for it, although one is named", async () => {
+      const { locks } = await orms.node();
+      const execute = async (sql: string) => ({
+        rows: sql.startsWith('SHOW') ? [['tx_isolation', 'REPEATABLE-READ']] : [],
+      });
+      const tx = { execute, commit() {}, rollback() {} };
+      const { TiDBServerlessSession } = await import('drizzle-orm/tidb-serverless/session');
+      const dialect = new MySqlDialect();
+      const session = new TiDBServerlessSession({ begin: async () => tx } as never, dialect, undefined, undefined);
+      const db = new MySqlDatabase(dialect, session as never, undefined, 'default');
+      const late = db.transaction(async () => locks.run('invoice', () => 1), { isolationLevel: 'read committed' });
+      await expect(late).rejects.toThrow(/with REPEATABLE READ.*and the driver mysql2/);
     });
 
     test('a module with watchTransactions: false keeps no lock, and names no ORM', async () => {

@@ -94,6 +94,41 @@ describe('A transaction without a callback', () => {
     expect([session.sent, fixture.warnings]).toEqual([['commit'], []]);
   });
 
+  test('counts an idempotent repeat as a call', async () => {
+    const { client, service, session } = begin();
+    await client.idempotent('payment', () => undefined);
+    await service.locked(session);
+    await pass(MINUTE);
+    await service.once(session);
+    await pass(2 * MINUTE - 1);
+    expect([await client.isLocked('invoice'), service.runs]).toEqual([true, 1]);
+    await pass(1);
+    expect(await client.isLocked('invoice')).toBe(false);
+  });
+
+  test('is not given up while its lock, which was taken first, is still held', async () => {
+    const { client, service, session } = begin();
+    const working = client.run('invoice', async () => {
+      await service.locked(session);
+      await new Promise((resolve) => setTimeout(resolve, 5 * MINUTE));
+      await session.commitTransaction();
+    });
+    await Promise.all([working, pass(5 * MINUTE)]);
+    expect([session.sent, fixture.warnings]).toEqual([['commit'], []]);
+  });
+
+  test('is given up once the holder of such a lock has ended', async () => {
+    const { client, service, session } = begin();
+    const working = client.run('invoice', async () => {
+      await service.locked(session);
+      await new Promise((resolve) => setTimeout(resolve, 3 * MINUTE));
+    });
+    await Promise.all([working, pass(4 * MINUTE - 1)]);
+    expect(await client.isLocked('invoice')).toBe(true);
+    await pass(1);
+    expect(await client.isLocked('invoice')).toBe(false);
+  });
+
   test('keeps a lock with maxHold for that long', async () => {
     const { client, service, session } = begin();
     await service.importing(session);

@@ -11,13 +11,15 @@ export function describeOldSnapshots(orms: OrmFixture, { hasByHand = false } = {
   const STALE = { code: 'LOCK_TRANSACTION', reason: 'staleRead' };
 
   describe('under REPEATABLE READ', () => {
-    test("a new lock is refused before its work, and the first remedy is the ORM's", async () => {
+    test("a new lock is refused before its work, with the guide's rule first, and then the ORM's remedy", async () => {
       const { orm, locks } = await node();
       const charges: number[] = [];
       const error = await rejection(orm.transaction(async () => locks.run('invoice', () => charges.push(1))));
       expect(error).toMatchObject({
         ...STALE,
-        message: expect.stringMatching(/update\. Give the outermost transaction \S.*[iI]solationLevel/),
+        message: expect.stringMatching(
+          /update\. Put the keys on the method that begins the transaction.* Or give the outermost transaction \S.*[iI]solationLevel/,
+        ),
       });
       expect([charges, await nest.lockedKeys(), orms.warned()]).toEqual([[], [], ['OLD_SNAPSHOT']]);
     });
@@ -53,6 +55,19 @@ export function describeOldSnapshots(orms: OrmFixture, { hasByHand = false } = {
     ])('a lock passes if it %s', async (_, run) => {
       await run(await node());
       expect([await tables.numbers(), orms.warned()]).toEqual([[1], []]);
+    });
+
+    test('a transaction asks for its own level, also after its client has reported a safe one', async () => {
+      const { orm, addInvoice } = await node();
+      const late = async (sessionLevel: string) =>
+        orm.transaction(async (tx) => [
+          await orm.raw?.(tx, `SET SESSION TRANSACTION ISOLATION LEVEL ${sessionLevel}`),
+          await addInvoice(tx),
+        ]);
+      await late('READ COMMITTED');
+      await expect(late('REPEATABLE READ')).rejects.toMatchObject(STALE);
+      await late('READ COMMITTED');
+      expect(await tables.numbers()).toEqual([1, 2]);
     });
 
     test('READ COMMITTED lets a late lock see the previous update', async () => {

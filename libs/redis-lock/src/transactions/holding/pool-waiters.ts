@@ -3,10 +3,8 @@ import type { Warnings } from '../../shared/warnings.js';
 import { MultiMap } from '../../shared/multi-map.js';
 import { labelOf, type KeyName } from '../../engine/model/key-name.js';
 import { DEFAULT_POOL_SIZE, type Database, type Transaction } from './transaction.js';
-import { HOW_TO_LOCK_FIRST } from './warnings.js';
+import { LOCK_FIRST } from './warnings.js';
 import type { RetainerRequest } from '../../engine/holding/retainer.js';
-
-const LOCK_FIRST = `Take the lock before the transaction begins: ${HOW_TO_LOCK_FIRST}`;
 
 /** The callers that wait inside a database transaction. Each holds a connection, which the lock's holder may need. */
 export class PoolWaiters {
@@ -44,31 +42,40 @@ export class PoolWaiters {
   /**
    * Explains how these callers may have caused a timeout on a key. If they may hold a whole pool, it also logs a
    * warning: over HTTP, the timeout is only a 429, and nobody would see its message.
+   * @param isHeldHere whether the holder is known to be in this process. Any other has a pool of its own.
    */
-  explainTimeout(key: KeyName): TimeoutCause | undefined {
-    const onKey = this.byKey.get(key.text);
+  explainTimeout(key: KeyName, isHeldHere: boolean): TimeoutCause | undefined {
+    const warn = (text: string): void =>
+      this.warnings.warn('POOL_EXHAUSTED', `Lock "${key.text}": a call timed out. ${text}`, { once: labelOf(key) });
     for (const database of this.byDatabase.keys()) {
-      const { size: length } = this.byDatabase.of(database);
+      const { size } = this.byDatabase.of(database);
       // All but one counts as full: the holder's transaction may have the last connection, and need a second one.
-      if (length < (database?.poolSize ?? Infinity) - 1) continue;
+      if (size < (database?.poolSize ?? Infinity) - 1 || (size === 1 && !isHeldHere)) continue;
       const text =
-        `Transactions that wait for a lock hold ${length} of the ${database?.poolSize} connections of the database pool, so a ` +
-        `holder that needs one can't finish, and other queries stall. ${LOCK_FIRST}`;
-      this.warnings.warn('POOL_EXHAUSTED', `Lock "${key.text}": ${text}`, { once: labelOf(key) });
-      return { text, isCertain: true };
+        `Transactions that wait for a lock hold ${size} of the ${database?.poolSize} connections of the database pool, ` +
+        `so other queries in this process can stall, also those of a holder. ${LOCK_FIRST}`;
+      warn(text);
+      return { text, isCertain: isHeldHere };
     }
+    const onKey = this.byKey.get(key.text);
     if (!onKey) return undefined;
+    // Only TypeORM tells the size of its pool. With another ORM, two waiting transactions are worth a warning.
+    const unseen = [...onKey.keys()].find(({ hidesStatements }) => hidesStatements);
+    const count = unseen ? this.countLike(unseen) : 0;
+    if (count > 1) {
+      warn(
+        `${count} transactions in this process were waiting for locks, each with a connection. If that is the whole ` +
+          `pool, a holder gets none. ${LOCK_FIRST}`,
+      );
+    }
     const who = onKey.size === 1 ? '1 waiter is inside a transaction' : `${onKey.size} waiters are inside transactions`;
     const text = `${who}, holding database connections or rows that the holder may need. ${LOCK_FIRST}`;
-    // Only TypeORM tells the size of its pool. With another ORM, any waiter inside a transaction is worth a warning.
-    if (
-      [...onKey.keys()].some(
-        ({ hidesStatements, database }) => hidesStatements && this.byDatabase.of(database).size > 1,
-      )
-    ) {
-      const message = `Lock "${key.text}": a call timed out, and the database pool may be full. ${text}`;
-      this.warnings.warn('POOL_EXHAUSTED', message, { once: labelOf(key) });
-    }
     return { text, isCertain: false };
+  }
+
+  /** Counts the waiting transactions of one ORM. A caller that is inside several counts for the innermost only. */
+  private countLike({ database }: Transaction): number {
+    const innermost = new Set(this.byKey.values().flatMap((onKey) => [...onKey.keys()]));
+    return [...innermost].filter((each) => each.hidesStatements && each.database === database).length;
   }
 }

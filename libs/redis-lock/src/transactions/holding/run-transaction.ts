@@ -30,7 +30,7 @@ export function runTransaction<T>(transaction: Transaction, work: () => Promise<
  */
 export interface CallbackSteps {
   /** @returns a promise if the callback has to wait. This step is then repeated. */
-  onStart(args: readonly unknown[]): Promise<void> | undefined;
+  onStart(args: readonly unknown[]): Promise<unknown> | undefined;
   /** @returns what the callback's caller gets. */
   onReturn(result: unknown): unknown;
 }

@@ -1,6 +1,8 @@
 import { types } from 'node:util';
 import { isThenable } from '../../shared/type-guards.js';
 import { announcedTransaction, callerTransactions, enterTransaction, runInTransaction } from '../holding/context.js';
+import { guardsOf } from '../holding/enlistment.js';
+import { learnLevels } from '../holding/old-snapshots.js';
 import { Attempts, beginWork, runTransaction, withSteps, type CallbackSteps } from '../holding/run-transaction.js';
 import { Transaction, type Database } from '../holding/transaction.js';
 import { ByHandTransaction } from './by-hand-transaction.js';
@@ -96,11 +98,14 @@ class CallWithCallback implements CallbackSteps {
     this.attempts = joined ? undefined : new Attempts(this.transaction);
   }
 
-  onStart([tx]: readonly unknown[]): Promise<void> | undefined {
+  onStart([tx]: readonly unknown[]): Promise<unknown> | undefined {
     const { follower, transaction, parent } = this;
-    const restart = this.attempts?.onStart();
+    // A lock may have been taken outside the parent's context. MikroORM's injected manager leads into the parent without
+    // an `await`, so the level that such a lock needs is asked for now.
+    const learning = parent?.defersWrites ? learnLevels(guardsOf(undefined), [parent.transaction]) : undefined;
+    const wait = learning ?? this.attempts?.onStart();
     // If the callback gets its parent's `tx`, the ORM has joined that transaction without a savepoint.
-    if (restart || (parent && tx === this.parentTx && !this.attempts)) return restart;
+    if (wait || (parent && tx === this.parentTx && !this.attempts)) return wait;
     if (follower.orm.isInTransaction?.(tx as never) === false) return void transaction.end();
     if (parent && tx === this.parentTx) transaction.orm = parent;
     else {

@@ -11,7 +11,7 @@ export interface Snapshot {
 
 /** What the plain reads of a transaction see. */
 export interface Isolation {
-  /** Undefined until the default of the connection is known. */
+  /** Undefined if it names none, until its connection has reported the default. */
   level: string | undefined;
   /** The query for that default. It never rejects. */
   levelQuery?: Promise<void>;
@@ -47,7 +47,7 @@ export class RunnerTransaction extends Transaction {
   hasWritten = false;
   /** The tables that it has written under a lock, as far as they are known. */
   readonly written = new Set<string | undefined>();
-  /** Whether it has read rows `FOR UPDATE`. */
+  /** Whether it has read rows with a locking clause, such as `FOR UPDATE`. */
   hasLockedRows = false;
   /** Undefined before its first statement, and after its `COMMIT`. */
   isolation: Isolation | undefined;
@@ -58,7 +58,7 @@ export class RunnerTransaction extends Transaction {
   /** The rollback that follows a refusal, if the application has left it out. */
   rollback: Promise<void> | undefined;
 
-  override get mayLockRows(): boolean {
+  override get countsAsWriting(): boolean {
     return this.hasWritten;
   }
 }

@@ -5,7 +5,7 @@ import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { currentEvent, eventStep, guardingScopes } from '../../engine/holding/scope-context.js';
 import { LockTransactionError } from '../../shared/lock.errors.js';
 import { Enlistment, rowGuardsOf } from '../holding/enlistment.js';
-import { HOW_TO_LOCK_FIRST } from '../holding/warnings.js';
+import { LOCK_FIRST } from '../holding/warnings.js';
 import type { RunnerTransaction, Sender } from './runner-transaction.js';
 
 /**
@@ -20,6 +20,12 @@ const OWN_WORK = 0;
  */
 const staleCalls = new WeakMap<LockScope, Map<number, Error>>();
 
+interface StaleCause {
+  /** The decorated method inside which the transaction began, if any. */
+  readonly beganIn: string | undefined;
+  readonly isLevelKnown: boolean;
+}
+
 /**
  * Whether a lock guards what the caller reads in a transaction. A listener may call `acquire()` while its emitter's
  * transaction is open. Such a lock has no async context, so it's tied to every statement of that transaction. But the
@@ -31,13 +37,13 @@ export function guardsCaller(guard: LockScope, transaction: RunnerTransaction): 
 
 /**
  * Called right before a read from an old snapshot is sent.
- * @param beganIn for the error's message: the decorated method inside which the transaction began, if any.
+ * @param cause for the error's message.
  * @throws LockTransactionError if the call is awaited.
  */
-export function onStaleRead(guard: LockScope, transaction: RunnerTransaction, beganIn: string | undefined): void {
+export function onStaleRead(guard: LockScope, transaction: RunnerTransaction, cause: StaleCause): void {
   const isListener = isListenerIn(transaction);
   const throws = !isListener && !seemsUnawaited(guard, transaction);
-  const refusal = staleReadError(guard, throws, isListener, beganIn);
+  const refusal = staleReadError(guard, throws, isListener, cause);
   // A listener without a lock of its own reads under its emitter's. The refusal is noted for that listener alone, so
   // that the emitter's writes still pass.
   const reader = isListener && guard.enteredAt < eventStep() ? eventStep() : OWN_WORK;
@@ -113,18 +119,19 @@ function seemsUnawaited(guard: LockScope, transaction: RunnerTransaction): boole
   return transaction.hasCallback && tie !== undefined && tie.kind !== 'statement' && !tie.isAwaited;
 }
 
-function staleReadError(guard: LockScope, isRead: boolean, isListener: boolean, beganIn: string | undefined): Error {
+function staleReadError(guard: LockScope, isRead: boolean, isListener: boolean, cause: StaleCause): Error {
+  const { beganIn, isLevelKnown } = cause;
   const what = isRead ? 'a read was refused, because it would come' : 'a write was refused, because a read came';
   const outermost = beganIn ? `the transaction that began inside ${beganIn}` : 'the outermost transaction';
-  const otherwise = isListener
-    ? 'Or emit after the commit, or give the listener a transaction of its own.'
-    : `Or take all locks before it begins: ${HOW_TO_LOCK_FIRST}`;
+  const rule = isListener ? 'Emit after the commit, or give the listener a transaction of its own.' : LOCK_FIRST;
+  const readCommitted = isLevelKnown
+    ? 'use READ COMMITTED on the server ("transaction-isolation = READ-COMMITTED" for MySQL and MariaDB),'
+    : "since the isolation level couldn't be found out, name READ COMMITTED";
   return new LockTransactionError(
     guard.hold.key.text,
     'staleRead',
-    `${what} from a snapshot that wasn't taken under this lock, and can miss the previous holder's update. Use READ ` +
-      'COMMITTED on the server ("transaction-isolation = READ-COMMITTED" for MySQL and MariaDB), on the data source ' +
-      `(TypeORM 1's option "isolationLevel"), or on ${outermost}. ${otherwise} If ` +
+    `${what} from a snapshot that wasn't taken under this lock, and can miss the previous holder's update. ${rule} ` +
+      `Or ${readCommitted} on the data source (TypeORM 1's option "isolationLevel"), or on ${outermost}. If ` +
       'nothing depends on that read being current, give the lock "watchTransactions: false".',
   );
 }
