@@ -1,4 +1,4 @@
-import { describe, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Locked, LockLostError } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { hasOrms, imported } from '../../../testkit/orms/index.ts';
@@ -8,7 +8,7 @@ import { deferred } from '../../support/time/wait-for.js';
 import { DatabaseFixture } from '../support/database.js';
 import { Declined } from '../support/openers.js';
 import { describeByHand } from './by-hand-rules.js';
-import { byHand as inByHand, decline, elsewhere, OrmFixture, Service, type OrmName } from './orm-fixture.js';
+import { byHand as inByHand, decline, elsewhere, OrmFixture, Service, type Orm, type OrmName } from './orm-fixture.js';
 import { describeOrmRules, describeSavepoints } from './orm-rules.js';
 
 const WITH_SAVEPOINTS: OrmName[] = ['Prisma 7', 'Prisma 8', 'Drizzle', 'Knex', 'Sequelize', 'MikroORM'];
@@ -232,6 +232,42 @@ describeWithRedis('Other ORMs', () => {
         expect(order).toEqual(['work', 'hook']);
       });
 
+      describe('a commit by hand that fails', () => {
+        beforeEach(() =>
+          database.admin.query('ALTER TABLE payment ADD CONSTRAINT late UNIQUE (name) INITIALLY DEFERRED'),
+        );
+        afterEach(() => database.admin.query('ALTER TABLE payment DROP CONSTRAINT late'));
+        const twice = async (orm: Orm, tx: unknown) => [await orm.pay(tx, 'twice'), await orm.pay(tx, 'twice')];
+
+        test('rejects under an idempotent call that awaits it, so that a retry does the work', async () => {
+          const { orm, service } = await orms.node();
+          const failing = service.once(async () => inByHand(orm, async (tx) => twice(orm, tx)));
+          await expect(failing).rejects.toMatchObject({ code: '23505' });
+          await service.once(async () => inByHand(orm, async (tx) => orm.pay(tx, 'retry')));
+          expect([await database.payments(), orms.warned()]).toEqual([['retry'], []]);
+        });
+
+        test('resolves where nothing is recorded, as it does without the library', async () => {
+          const { orm, service } = await orms.node();
+          const work = async () => inByHand(orm, async (tx) => twice(orm, tx));
+          await service.locked(work);
+          await service.charge(work);
+          expect([await database.payments(), orms.warned()]).toEqual([[], []]);
+        });
+
+        test('resolves if only executionPromise is awaited, and the log says so', async () => {
+          const { orm, service } = await orms.node();
+          let floating: Promise<unknown> | undefined;
+          await service.once(async () => {
+            const tx = await orm.client.transaction();
+            floating = twice(orm, tx).then(tx.commit, tx.rollback);
+            await expect(tx.executionPromise).rejects.toMatchObject({ code: '23505' });
+          });
+          await expect(floating).resolves.toBeUndefined();
+          expect(orms.warned()).toEqual(['RECORDED_BEFORE_COMMIT']);
+        });
+      });
+
       test('a rollback after a commit by hand changes nothing', async () => {
         const { orm, service } = await orms.node();
         const pay = async (tx: unknown, attempt: string) => service.once(async () => orm.pay(tx, attempt), tx);
@@ -385,6 +421,16 @@ describeWithRedis('Other ORMs', () => {
         expect(await fixture.lockedKeys()).toEqual(['invoice']);
         await em.commit();
         expect([await database.numbers(), await fixture.lockedKeys()]).toEqual([[1], []]);
+      });
+
+      test('transactional() with the ctx of a begin() leaves its locks to that transaction', async () => {
+        const { orm, service } = await orms.node();
+        const kept = await inByHand(orm, async (outer: Orm['root']) => {
+          const work = async (em: unknown) => service.locked(async () => orm.addInvoice(em, 1), em);
+          await orm.root.transactional(work, { ctx: outer.getTransactionContext() });
+          return fixture.lockedKeys();
+        });
+        expect([kept, await fixture.lockedKeys(), await database.numbers()]).toEqual([['invoice'], [], [1]]);
       });
 
       test('its decorators accept a locked method', async () => {
