@@ -51,7 +51,7 @@ test.each(PLACES)('every message listed under $title exists in the library', ({ 
 
 test('every message listed under `LOCK_TRANSACTION` exists in the library', () => {
   const all = messages('docs/errors.md', '`LOCK_TRANSACTION`');
-  expect(all).toHaveLength(8);
+  expect(all).toHaveLength(9);
   expect(all.filter((text) => !source.includes(text))).toEqual([]);
   expect(messages('docs/zh/errors.md', '`LOCK_TRANSACTION`')).toEqual(all);
 });
