@@ -138,6 +138,15 @@ describe('A transaction without a callback', () => {
     await expect(session.commitTransaction()).rejects.toMatchObject({ code: 'LOCK_LOST', reason: 'maxHold' });
   });
 
+  test('is not blamed for the next holder of a lock that it has lost', async () => {
+    const { client, service, session } = begin();
+    await service.importing(session);
+    await pass(10 * MINUTE);
+    await using _ = await fixture.client({ store: fixture.store }).client.acquire('import');
+    expect(await client.tryRun('import', () => 1)).toMatchObject({ ran: false });
+    expect(fixture.warnings.join()).not.toContain('KEPT_BY_TRANSACTION');
+  });
+
   test('keeps its locks and results for the retry of a commit whose result is unknown', async () => {
     const { client, service, session } = begin();
     await Promise.all([service.locked(session), service.once(session)]);

@@ -63,6 +63,27 @@ describeWithRedis("MikroORM's identity map", () => {
         expect(await run(program)).toEqual([7]);
       });
 
+      test("logs nothing for an entity that was loaded after acquire(), outside the handle's run()", async () => {
+        const program: Program = async ({ locks }, em) => {
+          const lock = await locks.acquire('invoice');
+          await find(em, { refresh: true });
+          await lock.run(async () => bump(em));
+          await lock.release();
+        };
+        expect(await run(program)).toEqual([6]);
+      });
+
+      test('logs nothing for an entity that was upserted under the lock', async () => {
+        const program: Program = async ({ service }, em, passed) =>
+          service.locked(async () => {
+            em.clear();
+            const made = Object.assign(Reflect.construct(passed.constructor, []), { id: 1, number: 7 });
+            (await em.upsert(made)).number++;
+            await em.flush();
+          });
+        expect(await run(program)).toEqual([8]);
+      });
+
       test('logs nothing under an idempotent call, which guards no rows', async () => {
         expect(await run(async ({ service }, em) => service.once(async () => find(em)))).toEqual([5]);
       });

@@ -70,6 +70,25 @@ export function describeOldSnapshots(orms: OrmFixture, { hasByHand = false } = {
       expect(await tables.numbers()).toEqual([1, 2]);
     });
 
+    test("a handed listener that passes on the client's last reply is stopped at the commit", async () => {
+      const { orm, service, events, addInvoice } = await node();
+      const setLevel = async (tx: unknown, level: string) =>
+        orm.raw?.(tx, `SET SESSION TRANSACTION ISOLATION LEVEL ${level}`);
+      await orm.transaction(async (tx) => [await setLevel(tx, 'READ COMMITTED'), await addInvoice(tx)]);
+      const heard = deferred<unknown>();
+      events.on('paid', (tx) => {
+        const work = async () => orm.addInvoice(tx, (await orm.countInvoices(tx)) + 1);
+        heard.resolve(service.locked(work, tx).catch(() => undefined));
+      });
+      const emitter = orm.transaction(async (tx) => [
+        await setLevel(tx, 'REPEATABLE READ'),
+        events.emit('paid', tx),
+        await heard.promise,
+      ]);
+      await expect(emitter).rejects.toMatchObject(STALE);
+      expect(await tables.numbers()).toEqual([1]);
+    });
+
     test('READ COMMITTED lets a late lock see the previous update', async () => {
       const { orm, addInvoice } = await orms.node();
       await orm.transaction(async (tx) => {

@@ -255,6 +255,17 @@ describeWithRedis('Other ORMs', () => {
           expect([await database.payments(), orms.warned()]).toEqual([[], []]);
         });
 
+        test('logs nothing if the error of executionPromise fails the work', async () => {
+          const { orm, service } = await orms.node();
+          const failing = service.once(async () => {
+            const tx = await orm.client.transaction();
+            void twice(orm, tx).then(tx.commit, tx.rollback);
+            await tx.executionPromise;
+          });
+          await expect(failing).rejects.toMatchObject({ code: '23505' });
+          expect(orms.warned()).toEqual([]);
+        });
+
         test('resolves if only executionPromise is awaited, and the log says so', async () => {
           const { orm, service } = await orms.node();
           let floating: Promise<unknown> | undefined;
@@ -431,6 +442,17 @@ describeWithRedis('Other ORMs', () => {
           return fixture.lockedKeys();
         });
         expect([kept, await fixture.lockedKeys(), await database.numbers()]).toEqual([['invoice'], [], [1]]);
+      });
+
+      test("a callback with a transaction's ctx that opens no savepoint leaves its locks alone", async () => {
+        const { orm, addInvoice } = await orms.node();
+        const kept = await orm.transaction(async (em) => {
+          await addInvoice(em);
+          const fork = orm.client.em.fork({ disableTransactions: true });
+          await fork.transactional(async () => undefined, { ctx: em.getTransactionContext() });
+          return fixture.lockedKeys();
+        });
+        expect(kept).toEqual(['invoice']);
       });
 
       test('its decorators accept a locked method', async () => {

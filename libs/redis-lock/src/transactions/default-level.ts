@@ -21,12 +21,17 @@ export class DefaultLevel {
     const { variable } = this;
     // Each driver's reply has a shape of its own, and an ORM's plugins can change it.
     const send = async (): Promise<string> =>
-      JSON.stringify(await query(variable ? `SELECT @@${variable}` : this.show));
+      JSON.stringify(await query(variable ? `SELECT @@${variable}` : this.show), decodeBuffer);
     const reply = await send().catch(() => '');
     const [level] = LEVEL.exec(reply) ?? [];
     this.variable = level && (variable ?? MYSQL_VARIABLE.exec(reply)?.[0]);
     return level && (this.last = normalizeLevel(level));
   }
+}
+
+/** With mysql2's `typeCast: false` or a binary character set, text arrives in a Buffer, whose JSON lists its bytes. */
+function decodeBuffer(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  return Buffer.isBuffer(this[key]) ? this[key].toString() : value;
 }
 
 /** Whether a level, in any ORM's spelling, is known to show a late lock the previous holder's update. */

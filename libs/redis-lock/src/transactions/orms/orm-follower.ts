@@ -106,7 +106,8 @@ class CallWithCallback implements CallbackSteps {
     const wait = learning ?? this.attempts?.onStart();
     // If the callback gets its parent's `tx`, the ORM has joined that transaction without a savepoint.
     if (wait || (parent && tx === this.parentTx && !this.attempts)) return wait;
-    if (follower.orm.isInTransaction?.(tx as never) === false) return void transaction.end();
+    if (follower.orm.isInTransaction?.(tx as never) === false)
+      return transaction === parent?.transaction ? undefined : void transaction.end();
     if (parent && tx === this.parentTx) transaction.orm = parent;
     else {
       follower.follow(transaction, tx, this.self, this.args, parent);
