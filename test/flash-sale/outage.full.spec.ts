@@ -6,6 +6,7 @@ import { filter, firstValueFrom, take, toArray } from 'rxjs';
 import { DataSource } from 'typeorm';
 import { LiveSale } from '../../apps/flash-sale/src/page/live-sale.js';
 import { BooksService } from '../../apps/flash-sale/src/queued/books.service.js';
+import type { TestResponse } from '../../apps/flash-sale/test/test-app.js';
 import type { ServerProcess } from '../../testkit/servers/server-process.ts';
 import { describeWithServers } from '../support/servers/redis.js';
 import { waitFor } from '../support/time/wait-for.js';
@@ -89,6 +90,29 @@ describeWithServers('The example app', () => {
       await recovered();
     });
   });
+
+  test.each(['killed', 'frozen'])(
+    'says that a request without its lock has done nothing while Redis is %s',
+    async (fault) => {
+      const voucherId = await sale.newVoucher();
+      await sale.app.redis.set('sale:product:8', 10);
+      const send = (): Promise<TestResponse[]> =>
+        Promise.all([
+          ...['', '/interceptor', '/simple'].map((suffix, index) => sale.app.buy(voucherId, suffix, index + 1)),
+          sale.app.post('/stock/8/deduct', { quantity: 1 }),
+          sale.app.post('/payments/callback', { id: fault, orderId: '1', cents: 1 }),
+          sale.app.post('/labels/1'),
+        ]);
+      await (fault === 'killed' ? sale.redis.kill() : sale.redis.pause());
+      const responses = await send().finally(() => (fault === 'killed' ? sale.redis.start() : sale.redis.resume()));
+      expect(responses.map(({ status, body }) => [status, body.error])).toEqual(
+        responses.map(() => [503, 'LOCK_UNAVAILABLE']),
+      );
+      await recovered();
+      expect((await send()).map(({ status }) => status)).toEqual([201, 201, 201, 200, 200, 201]);
+      expect([await sale.app.stockOf(voucherId), await sale.app.redis.get('sale:product:8')]).toEqual([7, '9']);
+    },
+  );
 
   test('waits for a stock deduction that Redis stalls, so that no client repeats it', async () => {
     await sale.app.redis.set('sale:product:7', 10);
