@@ -110,6 +110,18 @@ describeWithMariadb("The app after a plain `nest build` in a path that isn't ASC
       await page.getByRole('heading', { name: '1 sold · 29 left' }).waitFor();
     });
 
+    test("remembers Authorize during a visit to the sale's page", async () => {
+      await node(0).newVoucher();
+      const page = await browser.newPage();
+      await page.goto(`${url}/api`);
+      await authorize(page, 9);
+      await page.getByRole('link', { name: 'Sale', exact: true }).first().click();
+      await page.getByText(/^Live from /).waitFor();
+      await page.getByRole('link', { name: 'API' }).click();
+      expect(await execute(page, 'SeckillController_buy')).toBe('201');
+      expect(await node(0).orders.countBy({ userId: 9 })).toBe(1);
+    });
+
     test.each(['/api', '/api/'])('has its own title at %s, and links to the other pages', async (path) => {
       const page = await browser.newPage();
       await page.goto(url + path);

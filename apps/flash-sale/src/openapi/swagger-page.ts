@@ -32,4 +32,6 @@ export const swaggerPage: SwaggerCustomOptions = {
   customSiteTitle: 'Flash sale API',
   customJsStr: [ADD_VIEWPORT, ADD_LINKS],
   customCss: LINKS_CSS + PHONE_CSS,
+  // Keeps the user id in the browser's storage during a visit to the sale's page. Don't keep a real token there.
+  swaggerOptions: { persistAuthorization: true },
 };
