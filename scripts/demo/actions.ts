@@ -59,7 +59,7 @@ export function actions(
         failed: 'The burst didn’t start, because no voucher went on sale',
         refused: 'One burst at a time: the last one is not over yet',
       };
-      return begin('burst', messages, () => burst(route, where, cleanup));
+      return begin('burst', messages, () => burst(route, where, cleanup, (message) => control.tell(message)));
     },
     kill(name) {
       const node = where.nodes.all.find((each) => each.name === name);

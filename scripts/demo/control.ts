@@ -10,7 +10,7 @@ import type { Cleanup } from '../../testkit/cleanup.ts';
 export type Action = (detail: string) => string | Promise<string>;
 
 export const measuring = 'The demo is measuring: the buttons work as soon as it has printed its figures';
-/** As many as the page shows. */
+/** The page shows them all. */
 const keptNews = 8;
 
 /**

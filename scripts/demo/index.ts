@@ -116,6 +116,8 @@ try {
     console.error(
       `The sale's page is at ${url}, its routes at ${url}/api and the lock dashboard at ${url}/locks, until you press Ctrl-C.`,
     );
+    if (process.env.ADMIN_PASSWORD)
+      console.error('For the buttons and the dashboard, log in as admin, with your ADMIN_PASSWORD.');
     await open(url).catch(() => {}); // there may be no browser here
     setInterval(() => {}, 60_000); // keeps the process alive
   } else if (!json) {

@@ -36,14 +36,14 @@ describeWithServers('The demo with --open', () => {
       async () => {
         const [sale, api] = [await browser.newPage(), await browser.newPage()];
         await sale.goto(new URL('/', url).href);
-        await sale.getByRole('heading', { name: /^\d sold · 9\d left$/ }).waitFor();
+        await sale.getByRole('heading', { name: /^Voucher 1: \d sold · 9\d left$/ }).waitFor();
         await api.goto(url);
         await sale.getByRole('button', { name: 'Start the burst' }).click();
         await sale.getByText('has stopped after its 15 s').waitFor({ timeout: 60_000 });
         await sale.getByText(/= 2,000, the initial stock$/).waitFor({ timeout: 60_000 });
         await authorize(api, 1);
         expect(await execute(api, 'SeckillController_buy')).toBe('201');
-        await sale.getByRole('heading', { name: /^\d sold · 9\d left$/ }).waitFor();
+        await sale.getByRole('heading', { name: /^Voucher 1: \d sold · 9\d left$/ }).waitFor();
       },
       DEMO_TIMEOUT_MS,
     );

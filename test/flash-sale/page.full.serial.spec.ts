@@ -3,8 +3,9 @@ import { createRequire } from 'node:module';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import type { AxeResults } from 'axe-core';
 import { createConnection, type Connection } from 'mysql2/promise';
-import type { BrowserContextOptions, Page } from 'playwright-core';
+import type { BrowserContextOptions, HTTPCredentials, Page } from 'playwright-core';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
+import type { SaleReport } from '../../apps/flash-sale/src/page/reports.js';
 import { Control } from '../../scripts/demo/control.ts';
 import { newSale } from '../../scripts/demo/sale.ts';
 import { actions } from '../../scripts/demo/actions.ts';
@@ -18,6 +19,21 @@ import { describeWithBrowser } from '../dashboard/support/browser.js';
 import { describeWithServers, newRedis } from '../support/servers/redis.js';
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+
+/** Returns a function that lists the texts that these elements have had together, with ` | ` between the elements. */
+async function recordTexts(page: Page, selector: string): Promise<() => Promise<string[]>> {
+  const texts = await page.evaluateHandle<string[]>(`{
+    const texts = [];
+    const record = () => {
+      const text = [...document.querySelectorAll('${selector}')].map(({ textContent }) => textContent).join(' | ');
+      if (text !== texts.at(-1)) texts.push(text);
+    };
+    record();
+    new MutationObserver(record).observe(document.body, { subtree: true, childList: true });
+    texts;
+  }`);
+  return () => texts.jsonValue();
+}
 
 describeWithServers("The sale's page", () => {
   const cleanup = new Cleanup();
@@ -57,6 +73,21 @@ describeWithServers("The sale's page", () => {
     const storyOf = (page: Page) => page.getByRole('log');
     const rowOf = (page: Page, node: string) => page.getByRole('row').filter({ hasText: node });
 
+    /** Opens the page with these reports in place of its node's, and waits until it has shown them all. */
+    async function openWith(...reports: Partial<SaleReport>[]): Promise<Page> {
+      const page = await browser.newPage();
+      const body = reports
+        .map((report) => `event: sale\ndata: ${JSON.stringify({ buttons: true, ...report })}\n\n`)
+        .join('');
+      await page.route('**/page/live', () => {});
+      await page.route('**/page/live', (route) => route.fulfill({ body, contentType: 'text/event-stream' }), {
+        times: 1,
+      });
+      await page.goto(nodes.urls[0] ?? '');
+      await page.getByText('No connection').waitFor();
+      return page;
+    }
+
     test('shows a burst as it happens, on all nodes', async () => {
       const page = await open();
       await page.getByText('There is nothing on sale.').waitFor();
@@ -64,16 +95,12 @@ describeWithServers("The sale's page", () => {
       await page.getByRole('button', { name: 'Start the burst' }).click();
       await page.locator('#top').getByText('Users are arriving').waitFor();
       await storyOf(page).getByText('Users are arriving: the gate decides').waitFor();
-      await storyOf(page)
-        .getByText(/^Voucher 2 is on sale: [\d,]+ of 2,000 left$/)
-        .waitFor();
-      await storyOf(page).getByText('The gate lets buyers of voucher 2 in').waitFor();
-      await page.getByRole('heading', { name: /^[1-9][\d,]* sold · [\d,]+ left$/ }).waitFor();
-      await page.getByText(/^✓ The books balance: [1-9][\d,]* orders \+ [\d,]+ in stock = 2,000/).waitFor();
+      await page.getByRole('heading', { name: /^Voucher 2: [1-9][\d,]* sold · [\d,]+ left$/ }).waitFor();
+      await page.getByText(/^✓ The books balance: [1-9][\d,]* orders? \+ [\d,]+ in stock = 2,000/).waitFor();
       for (const figure of ['Orders a second', 'Turned away a second', 'In the queue', 'Wait for a lock']) {
         await page
           .getByRole('figure', { name: figure })
-          .getByText(/^at most [1-9]/)
+          .getByText(/^recent peak [1-9]/)
           .waitFor();
       }
       for (const node of ['node-1', 'node-2']) {
@@ -87,21 +114,59 @@ describeWithServers("The sale's page", () => {
       expect(await page.locator('#top').textContent()).not.toContain('Users are arriving');
     });
 
-    test('tells a latecomer what is left, and never that a sold-out voucher is on sale', async () => {
-      const voucherId = await database.newVoucher(2);
-      const buy = (user: string) =>
-        fetch(`${nodes.urls[0]}/voucher-order/seckill/${voucherId}`, {
-          method: 'POST',
-          headers: { 'x-user-id': user },
-        });
-      await buy('1');
-      await storyOf(await open())
-        .getByText(`Voucher ${voucherId} is on sale: 1 of 2 left`)
-        .waitFor();
-      await buy('2');
-      const story = storyOf(await open());
-      await story.getByText(`Voucher ${voucherId} is sold out`).waitFor();
-      expect(await story.textContent()).not.toContain('on sale');
+    const BOOKS = { voucherId: 7, total: 2_000, orders: 62, stock: 1_938 };
+    test.each<[string, Partial<SaleReport['books']>, string, string]>([
+      [
+        'a gate that has closed',
+        { reserved: 613, gate: 'closed', gateStock: 0 },
+        '675 sold · 1,325 left',
+        '. 613 more orders are on their way',
+      ],
+      [
+        'an order that is saved and still reserved',
+        { reserved: 1_939, gate: 'open', gateStock: 0 },
+        '2,000 sold · none left',
+        '. 1,938 more orders are on their way',
+      ],
+      [
+        'the same at a closed gate',
+        { reserved: 1_939, gate: 'closed', gateStock: 0 },
+        '2,000 sold · none left',
+        '. 1,938 more orders are on their way',
+      ],
+      [
+        'one order in the queue',
+        { reserved: 1, gate: 'open', gateStock: 1_937 },
+        '63 sold · 1,937 left',
+        '. 1 more order is on its way',
+      ],
+      [
+        "a gate that hasn't seen another route's orders",
+        { reserved: 0, gate: 'open', gateStock: 1_990 },
+        '62 sold · 1,938 left',
+        '',
+      ],
+      ['an outage of Redis', {}, 'at least 62 sold', ''],
+    ])('has a headline that agrees with the line below it after %s', async (_, fromRedis, sold, queued) => {
+      const before = { ...BOOKS, reserved: 488, gate: 'open', gateStock: 1_450 } as const;
+      const page = await openWith({ books: before }, { books: { ...BOOKS, ...fromRedis } });
+      expect(await page.locator('#headline, #verdict').allInnerTexts()).toEqual([
+        `Voucher 7: ${sold}`,
+        `✓ The books balance: 62 orders + 1,938 in stock = 2,000, the initial stock${queued}`,
+      ]);
+    });
+
+    test('moves no button when the headline grows', async () => {
+      const placesAfter = async (orders: number) => {
+        const page = await openWith({ books: { ...BOOKS, orders, stock: 2_000 - orders, reserved: 0 } });
+        const places = [];
+        for (const width of [900, 960, 1_020, 1_080]) {
+          await page.setViewportSize({ width, height: 700 });
+          places.push(await page.locator('#buttons').boundingBox());
+        }
+        return places;
+      };
+      expect(await placesAfter(1_000)).toEqual(await placesAfter(0));
     });
 
     test("marks the line in the books chart as broken only when the books don't balance", async () => {
@@ -113,9 +178,8 @@ describeWithServers("The sale's page", () => {
       await sql.query('UPDATE seckill_voucher SET stock = 9 WHERE id = ?', [voucherId]);
       await page.getByText('⚠ The books are broken: 0 orders and 9 in stock, but the initial stock was 10').waitFor();
       expect(await broken.getAttribute('d')).toMatch(/^M\d/);
-      await storyOf(page).getByText('The books are broken').waitFor();
       await sql.query('UPDATE seckill_voucher SET stock = 10 WHERE id = ?', [voucherId]);
-      await storyOf(page).getByText('The books balance again').waitFor();
+      await page.getByText('✓ The books balance').waitFor();
       await sql.query('UPDATE seckill_voucher SET stock = -1, total = 1 WHERE id = ?', [voucherId]);
       await sql.query("INSERT INTO voucher_order (id, userId, voucherId) VALUES ('a', 1, ?), ('b', 2, ?)", [
         voucherId,
@@ -124,17 +188,16 @@ describeWithServers("The sale's page", () => {
       await page.getByText('⚠ Oversold: 2 orders, but the initial stock was 1').waitFor();
     });
 
-    test("says when a sale begins or ended, in the viewer's zone, and that it is on only in between", async () => {
+    test("says when a sale begins or ended, in the viewer's zone, and nothing in between", async () => {
       await sql.query(
         "INSERT INTO seckill_voucher (id, total, stock, begin, end) VALUES (50, 5, 5, '2099-03-01 02:00', '2099-03-02')",
       );
       const page = await open({ timezoneId: 'Asia/Shanghai' });
       const schedule = page.locator('#schedule');
       await schedule.getByText(/^The sale of voucher 50 begins on 1 Mar 2099.* 10:00:00 GMT\+8$/).waitFor();
-      expect(await storyOf(page).textContent()).not.toMatch(/on sale|lets buyers/);
       await sql.query("UPDATE seckill_voucher SET begin = '2020-01-01' WHERE id = 50");
-      await storyOf(page).getByText('Voucher 50 is on sale').waitFor();
-      expect(await schedule.isVisible()).toBe(false);
+      await schedule.waitFor({ state: 'hidden' });
+      expect(await page.locator('h1').innerText()).toBe('Voucher 50: 0 sold · 5 left');
       await sql.query("UPDATE seckill_voucher SET end = '2020-01-02' WHERE id = 50");
       await schedule.getByText(/ended on 2 Jan 2020.* 08:00:00 GMT\+8$/).waitFor();
     });
@@ -152,12 +215,11 @@ describeWithServers("The sale's page", () => {
       await rowOf(page, 'node-2').getByText('gone').waitFor();
       expect(await page.getByRole('button', { name: 'Kill node-2' }).count()).toBe(0);
       expect(await rowOf(page, 'node-1').getByText('this page').count()).toBe(1);
-      await storyOf(page).getByText('node-2 is back').waitFor();
       await page.getByRole('button', { name: 'Kill node-2' }).waitFor();
       await ofNode2.getByText('Live from node-2').waitFor();
-      await storyOf(ofNode2).getByText('node-2 is back, and this page is live again').waitFor();
       await storyOf(ofNode2).getByText('node-2 has restarted').waitFor();
-      expect(await storyOf(ofNode2).getByText('node-2 was killed').count()).toBe(1);
+      await storyOf(page).getByText('node-2 has restarted').waitFor();
+      expect(await storyOf(ofNode2).innerText()).toBe(await storyOf(page).innerText());
       expect(errors).not.toHaveBeenCalled();
       expect(await browser.takeProblems()).toContainEqual(expect.stringContaining('page/live'));
     });
@@ -165,41 +227,28 @@ describeWithServers("The sale's page", () => {
     test('tells every viewer that Redis has restarted, and keeps working', async () => {
       const voucherId = await newSale({ nodes, database }, 20);
       const [page, other] = [await open(), await open({}, [nodes.urls[1] ?? ''])];
+      const remarks = await recordTexts(page, '#nodes small');
       await page.getByRole('button', { name: 'Restart Redis' }).click();
       for (const story of [storyOf(page), storyOf(other)]) {
         await story.getByText('Redis was killed without warning').waitFor();
         await story.getByText('Redis has restarted').waitFor();
-        await story.getByText('Redis and the database answer').waitFor();
       }
       const buy = { method: 'POST', headers: { 'x-user-id': '7' } };
       const isSold = async () =>
         (await fetch(`${nodes.urls[1]}/voucher-order/seckill/${voucherId}/queued`, buy)).status === 202;
       await waitFor(isSold);
-      await page.getByText('✓ The books balance: 1 orders + 19 in stock = 20').waitFor();
-      expect(await storyOf(page).textContent()).not.toContain('is gone');
+      await page.getByText('✓ The books balance: 1 order + 19 in stock = 20').waitFor();
+      expect(String(await remarks())).not.toContain('gone');
     });
 
     test('tells of an outage of Redis that is over before the next poll', async () => {
       const page = await open();
       await rowOf(page, 'node-2').waitFor();
       const admin = newRedis(redis.url);
+      const statuses = await recordTexts(page, '#connection');
       await admin.client('KILL', 'TYPE', 'PUBSUB').finally(() => admin.disconnect());
-      await storyOf(page).getByText('Redis and the database answer').waitFor();
-      expect(await storyOf(page).locator('span').nth(1).innerText()).toBe('Redis doesn’t answer');
-    });
-
-    test('dates an outage by its start, also if the node finds out only after the restart', async () => {
-      const page = await browser.newPage();
-      const at = Date.now();
-      const news = [{ id: 1, at: at - 60_000, message: 'Redis has restarted' }];
-      const reports = [{ news }, { news, away: ['Redis'], awayForMs: 600_000 }, { news }];
-      const body = reports.map((report) => `event: sale\ndata: ${JSON.stringify(report)}\n\n`).join('');
-      await page.route('**/page/live', (route) => route.fulfill({ body, contentType: 'text/event-stream' }), {
-        times: 1,
-      });
-      await page.goto(nodes.urls[0] ?? '');
-      await storyOf(page).getByText('Redis and the database answer').waitFor();
-      expect(await storyOf(page).innerText()).toMatch(/database answer[^]*has restarted[^]*doesn’t answer/);
+      await waitFor(async () => (await statuses()).length > 2);
+      expect(await statuses()).toEqual(['Live from node-1', 'Redis doesn’t answer', 'Live from node-1']);
     });
 
     test('gives a node time to reconnect to Redis before it counts as gone', async () => {
@@ -220,18 +269,12 @@ describeWithServers("The sale's page", () => {
       expect(await play(`bb${'1'.repeat(5)}`)).toBe(true);
     });
 
-    test('keeps the times of earlier events after a reload, and claims none for what it finds', async () => {
-      const voucherId = await database.newVoucher(3);
-      control.tell('An old event');
-      const page = await open({ timezoneId: 'UTC' });
-      const lineOf = (words: string) => storyOf(page).locator('p', { hasText: words }).locator('time');
-      const time = await lineOf('An old event').innerText();
-      await page.clock.setSystemTime(Date.now() + 3_600_000);
-      await page.reload();
-      expect(await lineOf('An old event').innerText()).toBe(time);
-      expect(await lineOf(`Voucher ${voucherId} is on sale`).innerText()).toMatch(/^by [\d:]{8}$/);
-      await sql.query('UPDATE seckill_voucher SET stock = 0, total = 0 WHERE id = ?', [voucherId]);
-      expect(await lineOf(`Voucher ${voucherId} is sold out`).innerText()).toMatch(/^[\d:]{8}$/);
+    test('shows the latest news with their times, whichever reports it has missed or got late', async () => {
+      const news = (...ids: number[]) => ({ news: ids.map((id) => ({ id, at: id * 1_000, message: `<b>${id}` })) });
+      const story = storyOf(await openWith(news(1), news(2, 3, 4), news(1, 2), {}, news(3, 4, 5)));
+      expect(await story.locator('p').allTextContents()).toEqual(
+        [5, 4, 3].map((id) => expect.stringMatching(`^\\d\\d:\\d\\d:0${id} <b>${id}$`)),
+      );
     });
 
     test('starts a sale while the first node is still starting', async () => {
@@ -240,15 +283,33 @@ describeWithServers("The sale's page", () => {
       expect(await nodes.all[0]?.books(voucherId)).toMatchObject({ gate: 'open', gateStock: 7 });
     });
 
-    test('says nothing of the gate in a burst without the queue', async () => {
-      const page = await open();
-      await page.getByRole('button', { name: 'Burst without the queue' }).click();
-      await storyOf(page).getByText('each request takes a lock').waitFor();
-      await storyOf(page).locator('p').first().getByText('has stopped after its 15 s').waitFor({ timeout: 60_000 });
-      const [burst] = (await storyOf(page).innerText()).split('each request takes a lock');
-      expect(burst).toContain('is on sale');
-      expect(burst).not.toContain('gate');
-    });
+    test.each(['Burst without the queue', 'Start the burst'])(
+      'tells all viewers the same story of a pause after "%s", also after a reload',
+      async (name) => {
+        const [page, other] = [await open(), await open({}, [nodes.urls[1] ?? ''])];
+        const latest = (viewer: Page) => storyOf(viewer).locator('p').first();
+        const voucherId = (await database.newVoucher(1)) + 1;
+        await page.getByRole('button', { name }).click();
+        await page.getByRole('heading', { name: new RegExp(`^Voucher ${voucherId}: [1-9]`) }).waitFor();
+        await redis.kill();
+        try {
+          await latest(page).getByText('Sales have paused').waitFor();
+          await page.getByRole('heading', { name: /: at least [\d,]+ sold$/ }).waitFor();
+        } finally {
+          await redis.start();
+        }
+        for (const viewer of [page, other]) {
+          await latest(viewer)
+            .getByText(/has stopped after its 15 s, of which sales paused for \d+ s$/)
+            .waitFor({ timeout: 60_000 });
+        }
+        const story = await storyOf(page).innerText();
+        await page.reload();
+        await latest(page).waitFor();
+        expect([await storyOf(page).innerText(), await storyOf(other).innerText()]).toEqual([story, story]);
+      },
+      120_000,
+    );
 
     test('stays live in eight tabs, whose buttons work, also when the tab with the stream closes', async () => {
       const first = await open();
@@ -261,12 +322,13 @@ describeWithServers("The sale's page", () => {
       }
       await first.getByRole('button', { name: 'Restart Redis' }).click();
       await first.locator('#top').getByText('Redis was killed').waitFor();
-      await storyOf(first).getByText('Redis and the database answer').waitFor();
+      await storyOf(first).locator('p').first().getByText('Redis has restarted').waitFor();
+      const statuses = await Promise.all(tabs.map((tab) => recordTexts(tab, '#connection')));
       await tabs.pop()?.goto('about:blank');
       const voucherId = await database.newVoucher(4);
-      for (const tab of tabs) {
-        await storyOf(tab).getByText(`Voucher ${voucherId} is on sale`).waitFor();
-        expect(await storyOf(tab).textContent()).not.toContain('lost its node');
+      for (const [index, tab] of tabs.entries()) {
+        await tab.getByRole('heading', { name: `Voucher ${voucherId}: 0 sold` }).waitFor();
+        expect(String(await statuses[index]?.())).not.toContain('No connection');
       }
     });
 
@@ -277,9 +339,28 @@ describeWithServers("The sale's page", () => {
       expect(await page.locator('#top').getByText('No response').innerText()).toContain('many tabs');
     });
 
+    test('names the user to log in as, while a button waits for the login and when that has failed', async () => {
+      const node = await startNode('guarded', { ...nodes.all[0]?.env, ADMIN_PASSWORD: 'secret' });
+      cleanup.add(() => node.stop());
+      const replyTo = async (httpCredentials?: HTTPCredentials) => {
+        const page = await open({ httpCredentials }, [node.url]);
+        await page.getByRole('button', { name: 'Restart Redis' }).click();
+        return page.locator('#top .reply');
+      };
+      // Without credentials, the browser waits for its user.
+      expect(await (await replyTo()).filter({ hasText: 'No response' }).innerText()).toBe(
+        'No response yet. If the browser asks you to log in, enter admin and your ADMIN_PASSWORD',
+      );
+      const refused = await replyTo({ username: 'root', password: 'secret' });
+      await refused.getByText('Log in as admin, with your ADMIN_PASSWORD').waitFor();
+      await node.stop();
+      expect(await browser.takeProblems()).toContainEqual(expect.stringContaining('401'));
+    });
+
     test('says that the sale is unknown without the database, and blames no node when Redis fails too', async () => {
       const page = await open();
       await rowOf(page, 'node-2').waitFor();
+      const shown = await recordTexts(page, '#connection, #nodes small');
       mariadb.pause();
       try {
         await page.getByText('What is on sale is unknown until the database answers.').waitFor();
@@ -290,17 +371,16 @@ describeWithServers("The sale's page", () => {
         mariadb.resume();
         redis.resume();
       }
-      await storyOf(page).getByText('Redis and the database answer').waitFor();
-      await page.getByText(/^✓ The books balance/).waitFor();
-      expect(await storyOf(page).textContent()).not.toMatch(/is gone|lost its node/);
+      await page.getByText('Live from node-1').waitFor();
+      expect(String(await shown())).not.toMatch(/gone|No connection/);
     });
 
-    test('hides the buttons without the demo, and explains how to get them', async () => {
+    test('hides the buttons and the news without the demo, and explains how to get them', async () => {
       const node = await startNode('lonely', env);
       cleanup.add(() => node.stop());
       const page = await open({}, [node.url]);
       await page.getByText('npm run demo -- --open').waitFor();
-      expect(await page.getByRole('button').count()).toBe(0);
+      expect(await page.getByRole('button').or(storyOf(page)).count()).toBe(0);
       await node.stop();
       await browser.takeProblems();
     });

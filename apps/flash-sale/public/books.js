@@ -1,23 +1,27 @@
 import { area, line } from './curves.js';
 import { find, text } from './elements.js';
+import { countQueued } from './figures.js';
 
 /** @typedef {NonNullable<import('../src/page/reports.js').SaleReport['books']>} Books */
 
 /** The height of the line for the initial stock. The room above it shows overselling. */
 const TOP = 0.88;
 
+/** @param {number} count */
+const ordersText = (count) => (count === 1 ? '1 order' : `${text(count)} orders`);
+
 /** @param {Books} books @returns {string | undefined} the inconsistency, if there is one */
-export function describeFault({ total, stock, orders }) {
+function describeFault({ total, stock, orders }) {
   if (stock + orders !== total) {
-    return `The books are broken: ${text(orders)} orders and ${text(stock)} in stock, but the initial stock was ${text(total)}`;
+    return `The books are broken: ${ordersText(orders)} and ${text(stock)} in stock, but the initial stock was ${text(total)}`;
   }
-  return stock < 0 ? `Oversold: ${text(orders)} orders, but the initial stock was ${text(total)}` : undefined;
+  return stock < 0 ? `Oversold: ${ordersText(orders)}, but the initial stock was ${text(total)}` : undefined;
 }
 
 /** @param {import('../src/page/reports.js').SaleReport} sale */
 export function showBooks({ books, away }) {
   const fault = books && describeFault(books);
-  find('#headline').textContent = headline(books);
+  find('#headline').textContent = books ? headline(books) : 'Flash sale';
   const withoutBooks = away?.includes('The database')
     ? 'What is on sale is unknown until the database answers.'
     : 'There is nothing on sale.';
@@ -25,27 +29,20 @@ export function showBooks({ books, away }) {
   find('#verdict').classList.toggle('trouble', fault !== undefined);
 }
 
-/** The gate's stock when it was last open, by voucher. @type {Map<number, number>} */
-const gateStocks = new Map();
-
-/** @param {Books} books @returns how many vouchers are neither sold nor reserved */
-export function countLeft({ voucherId, stock, gate, gateStock = 0 }) {
-  if (gate === 'open') gateStocks.set(voucherId, gateStock);
-  // The gate has the most recent count, unless a purchase used another route.
-  return Math.min(stock, gateStocks.get(voucherId) ?? stock);
-}
-
-/** @param {Books | undefined} books */
+/** @param {Books} books */
 function headline(books) {
-  if (!books) return 'Flash sale';
-  const left = countLeft(books);
-  return `${text(books.total - left)} sold · ${left > 0 ? text(left) : 'none'} left`;
+  const { voucherId, stock, orders } = books;
+  const queued = countQueued(books);
+  if (queued === undefined) return `Voucher ${voucherId}: at least ${text(orders)} sold`;
+  return `Voucher ${voucherId}: ${text(orders + queued)} sold · ${stock > queued ? text(stock - queued) : 'none'} left`;
 }
 
 /** @param {Books} books */
-function balance({ total, stock, orders, reserved = 0 }) {
-  const onTheirWay = reserved > 0 ? `. ${text(reserved)} more orders are on their way` : '';
-  return `✓ The books balance: ${text(orders)} orders + ${text(stock)} in stock = ${text(total)}, the initial stock${onTheirWay}`;
+function balance(books) {
+  const { total, stock, orders } = books;
+  const queued = countQueued(books);
+  const more = queued === 1 ? '. 1 more order is on its way' : `. ${text(queued ?? 0)} more orders are on their way`;
+  return `✓ The books balance: ${ordersText(orders)} + ${text(stock)} in stock = ${text(total)}, the initial stock${queued ? more : ''}`;
 }
 
 /** @param {import('./figures.js').Figures['points']} points */

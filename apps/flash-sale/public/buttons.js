@@ -1,5 +1,5 @@
 import { find } from './elements.js';
-import { tellNews } from './story.js';
+import { showStory } from './story.js';
 
 /** A reply soon stops being true. The story keeps what happened, with its time. */
 const REPLY_MS = 6_000;
@@ -17,7 +17,10 @@ export function listenToButtons() {
 
 /** @param {HTMLButtonElement} button @param {Element} reply */
 async function press(button, reply) {
-  const waiting = 'No response yet. If many tabs of this app are open, close some';
+  // The browser holds the request back while it asks for the password, and doesn't say whose it wants.
+  const waiting = document.body.classList.contains('has-password')
+    ? 'No response yet. If the browser asks you to log in, enter admin and your ADMIN_PASSWORD'
+    : 'No response yet. If many tabs of this app are open, close some';
   const timer = setTimeout(() => reply.replaceChildren(waiting), SLOW_MS);
   const words = document.createTextNode(await send(button.dataset));
   clearTimeout(timer);
@@ -32,7 +35,7 @@ async function send({ action, detail }) {
     const body = JSON.stringify({ wish: action, detail });
     const response = await fetch('page/wishes', { method: 'POST', headers, body });
     const { message, news } = await response.json();
-    tellNews(news);
+    showStory(news);
     return message;
   } catch {
     return 'No response: try again in a few seconds';

@@ -9,11 +9,20 @@ const FORGOTTEN = 120;
 /** After an outage of Redis, each node reconnects in its own time, so its silence doesn't count for this many points. */
 const RECONNECTING = 10;
 
+/**
+ * @param {NonNullable<SaleReport['books']>} books
+ * @returns {number | undefined} how much of the stock goes to orders in the queue; unknown without Redis
+ */
+export function countQueued({ stock, reserved, gate, gateStock = 0 }) {
+  if (!reserved) return reserved;
+  // Workers save orders while the database and then Redis are read, so `reserved` is a few off. An open gate is exact.
+  return gate === 'open' ? Math.max(0, stock - gateStock) : Math.min(stock, reserved);
+}
+
 /** One node, as its reports describe it. */
 class Node {
   /** The number of points since its last report. */
   silence = 0;
-  wasGone = false;
   /** Requests a second, over the last 50 s. @type {number[]} */
   history = [];
 
@@ -25,7 +34,6 @@ class Node {
 
   /** @param {NodeReport} report */
   onReport(report) {
-    this.wasGone ||= this.isGone;
     this.before = this.latest;
     this.latest = report;
     this.silence = 0;
@@ -74,7 +82,7 @@ export class Figures {
     const sum = (/** @type {Parameters<Node['rate']>[0]} */ count) =>
       nodes.reduce((total, node) => total + node.rate(count), 0);
     // Keep the last count of reservations while Redis is unreachable.
-    const reserved = books?.reserved ?? this.points.at(-1)?.reserved ?? 0;
+    const reserved = (books && countQueued(books)) ?? this.points.at(-1)?.reserved ?? 0;
     this.points.push({
       books: books && { ...books, reserved },
       accepted: sum('accepted'),

@@ -7,7 +7,7 @@ import { listen } from './live.js';
 import { showNodes } from './nodes.js';
 import { describeOutage } from './outage.js';
 import { describeSchedule } from './schedule.js';
-import { tellLostConnection, tellStory } from './story.js';
+import { showStory } from './story.js';
 
 const figures = new Figures();
 const tiles = [...document.querySelectorAll('#tiles figure')].map((element) => {
@@ -20,7 +20,7 @@ function showTiles() {
     const name = /** @type {'accepted' | 'turnedAway' | 'reserved' | 'waitMs'} */ (tile.dataset.figure);
     const values = figures.points.map((point) => point[name]);
     find('strong', tile).textContent = text(values.at(-1) ?? 0) + (tile.dataset.unit ?? '');
-    find('small', tile).textContent = `at most ${text(Math.max(...values))}`;
+    find('small', tile).textContent = `recent peak ${text(Math.max(...values))}`;
     spark(tile, values);
   }
 }
@@ -33,17 +33,17 @@ listen({
     document.body.classList.remove('lost');
     find('#connection').textContent = describeOutage(sale) ?? `Live from ${sale.node}`;
     document.body.dataset.buttons = String(sale.buttons);
+    document.body.classList.toggle('has-password', sale.hasPassword === true);
     find('#schedule').textContent = describeSchedule(sale) ?? '';
     showBooks(sale);
     drawBooks(figures.points);
     showTiles();
     showNodes(figures.nodes, sale.node);
     fit(figures.points.length);
-    tellStory(figures, sale);
+    showStory(sale.news);
   },
   lost: () => {
     document.body.classList.add('lost');
     find('#connection').textContent = 'No connection: trying again …';
-    tellLostConnection();
   },
 });

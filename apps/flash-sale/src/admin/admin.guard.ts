@@ -32,6 +32,6 @@ export class AdminGuard implements CanActivate {
     }
     if (hasPassword(request, ADMIN_PASSWORD)) return true;
     http.getResponse<HttpResponse>().header('WWW-Authenticate', 'Basic realm="admin", charset="UTF-8"');
-    throw new UnauthorizedException();
+    throw new UnauthorizedException('Log in as admin, with your ADMIN_PASSWORD');
   }
 }

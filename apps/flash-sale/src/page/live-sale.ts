@@ -16,8 +16,8 @@ export class LiveSale {
   /** One stream for all viewers. It polls only while there is a viewer. */
   readonly events: Observable<MessageEvent>;
   private pendingQuery?: Promise<StoredSale | undefined>;
-  /** When Redis closed the connection, if it has since the last report. A restart can be over between two polls. */
-  private lostRedisAt?: number;
+  /** Whether Redis has closed the connection since the last report. A restart can be over between two polls. */
+  private hasLostRedis = false;
 
   constructor(
     private readonly shown: ShownSale,
@@ -39,31 +39,29 @@ export class LiveSale {
   /** Streams the reports of all nodes. A subscribed connection can't send commands, so this opens its own. */
   private subscribeToNodes(): Observable<MessageEvent> {
     return new Observable((viewers) => {
-      this.lostRedisAt = undefined;
+      this.hasLostRedis = false;
       const redis = this.redis.client.duplicate();
       redis.on('error', () => undefined); // the first connection logs it
       redis.on('ready', () => void redis.subscribe(this.redis.key('nodes')).catch(() => undefined));
       redis.on('message', (_, data) => viewers.next({ type: 'node', data }));
-      redis.on('close', () => {
-        if (!viewers.closed) this.lostRedisAt ??= Date.now();
-      });
+      redis.on('close', () => (this.hasLostRedis ||= !viewers.closed));
       return () => redis.disconnect();
     });
   }
 
   private async readSale(): Promise<SaleReport> {
-    const { NODE_NAME: node, DEMO_CONTROL_URL } = this.config;
-    const report = { node, buttons: DEMO_CONTROL_URL !== undefined, news: await this.demo.readNews() };
+    const { NODE_NAME: node, DEMO_CONTROL_URL, ADMIN_PASSWORD } = this.config;
+    const news = await this.demo.readNews();
+    const report = { node, buttons: DEMO_CONTROL_URL !== undefined, hasPassword: Boolean(ADMIN_PASSWORD), news };
     // Asks both servers at once, because the page takes 5 s of silence for the loss of its node.
     const [pong, sale] = await Promise.all([
       withTimeLimit(this.redis.client.ping()).catch(() => undefined),
       this.readShown().catch(() => undefined),
     ]);
-    const awayForMs = this.lostRedisAt && Date.now() - this.lostRedisAt;
-    this.lostRedisAt = undefined;
-    const hasRedis = awayForMs === undefined && (sale?.books ? 'gate' in sale.books : pong !== undefined);
-    if (!sale) return { ...report, away: hasRedis ? ['The database'] : ['Redis', 'The database'], awayForMs };
-    return { ...report, ...sale, away: hasRedis ? undefined : ['Redis'], awayForMs };
+    const hasRedis = !this.hasLostRedis && (sale?.books ? 'gate' in sale.books : pong !== undefined);
+    this.hasLostRedis = false;
+    if (!sale) return { ...report, away: hasRedis ? ['The database'] : ['Redis', 'The database'] };
+    return { ...report, ...sale, away: hasRedis ? undefined : ['Redis'] };
   }
 
   private async readShown(): Promise<Pick<SaleReport, 'books' | 'beginsAt' | 'endedAt'>> {
