@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import ts from 'typescript';
 import { forJest } from '../../scripts/matrix/page-app.ts';
-import { ORMS_FOLDER } from '../../testkit/orms/installed.mjs';
+import { hasOrms, ORMS_FOLDER } from '../../testkit/orms/installed.mjs';
 import type { CodeBlock } from './markdown.js';
 
 /** Something that the compiler does not like in a block. */
@@ -13,6 +13,17 @@ export interface Problem {
 }
 
 const root = join(import.meta.dirname, '../..');
+
+/** The app's own file that the blocks with Prisma import. */
+const PRISMA_SERVICE: CodeBlock = {
+  page: 'testkit/orms/packages/prisma7/schema.prisma',
+  line: 1,
+  language: 'ts',
+  code: "export { PrismaClient as PrismaService } from 'prisma-client';",
+  file: undefined,
+  prelude: undefined,
+  notRun: undefined,
+};
 
 /** A block as a file; what it uses without showing it comes after it, so that its lines keep their numbers. */
 function sourceOf({ code, prelude }: CodeBlock): string {
@@ -35,11 +46,13 @@ export function typeCheck(blocks: readonly CodeBlock[]): Problem[] {
   const files = new Map(
     blocks.map((block, index) => [join(root, 'test/docs', block.file ?? `block-${index}.ts`), block]),
   );
+  if (hasOrms()) files.set(join(root, 'test/docs/prisma.service.ts'), PRISMA_SERVICE);
   const folders = new Set([...files.keys()].map((path) => dirname(path)));
   // redlock's `exports` leave out its types.
   const redlock = [join(root, 'node_modules/redlock/dist/index.d.ts')];
   const mongoose = [join(ORMS_FOLDER, 'node_modules/mongoose/types/index.d.ts')];
-  const options = { ...compilerOptions(), paths: { redlock, mongoose } };
+  const prisma = [join(ORMS_FOLDER, 'prisma7/client/index.d.ts')];
+  const options = { ...compilerOptions(), paths: { redlock, mongoose, 'prisma-client': prisma } };
   const disk = ts.createCompilerHost(options);
   const host: ts.CompilerHost = {
     ...disk,
