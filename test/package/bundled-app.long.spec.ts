@@ -61,7 +61,7 @@ describeWithRedis('An app that esbuild has bundled with the library', () => {
       const { stdout } = await run(process.execPath, [join(folder, name), sharedRedisUrl(), uniquePrefix()]);
       expect(stdout).toContain("Use positions, which survive bundling: 'order:<1>:<0.name>'");
       expect(stdout).toContain('<user2> of "user:<user2>" may name the wrong argument');
-      expect(stdout).toContain('Mark nestjs-redis-lock as external');
+      expect(stdout).toMatch(/Mark nestjs-redis-lock as external.* also @nestjs\/\*, reflect-metadata and rxjs/);
       expect(stdout).toContain('ran under the lock');
       expect(stdout).toContain('health: up main');
       expect(stdout).not.toContain('by default:');

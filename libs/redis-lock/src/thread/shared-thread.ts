@@ -170,6 +170,7 @@ function threadFile(): URL {
   const file = URL.canParse(moduleUrl) ? new URL('../cjs/lock-watchdog.js', moduleUrl) : undefined;
   if (file && existsSync(file)) return file;
   throw new Error(
-    'lock-watchdog.js was not found, probably because the app is bundled. Mark nestjs-redis-lock as external in your bundler.',
+    'lock-watchdog.js was not found, probably because the app is bundled. Mark nestjs-redis-lock as external in your bundler, ' +
+      'and in a Nest app also @nestjs/*, reflect-metadata and rxjs.',
   );
 }

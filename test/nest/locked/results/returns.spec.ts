@@ -117,6 +117,7 @@ describeWithRedis('A locked method', () => {
     ['an Observable', of(1), /an Observable; set the option returns: 'observable'/],
     ['an async iterable', rows(), /an async iterable; set the option returns: 'iterable'/],
     ['a plain value', 7, /a plain value.*make the method async/],
+    ['a lazy task', async () => 7, /a function; .*lock an async method that runs it/],
     ['nothing', undefined, /a plain value.*make the method async/],
   ])('throws an error with a remedy if it returns %s instead of a promise', async (_what, result, message) => {
     const service = await start();

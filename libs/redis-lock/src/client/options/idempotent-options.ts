@@ -8,7 +8,8 @@ import { throwInvalidOption, assertOptionsObject, type Subject } from '../../sha
 /** Options of an idempotent call: those of its lock, and how its result is stored. */
 export interface IdempotentOptions extends AccessOptions {
   /**
-   * How long the result stays stored. Make it longer than the other side keeps retrying. At most 100 years.
+   * How long the result stays stored. Make it longer than the other side keeps retrying, and than a period that
+   * the key names: a local day can have 25 hours. At most 100 years.
    * Write its unit: a number that looks like seconds, such as 3600, is refused.
    * @default '24h'
    */

@@ -34,6 +34,7 @@ describe('The URL of a server', () => {
     ['redis://locks%:12hunter2@redis.internal', 'cannot be parsed'],
     ['redis://redis.internal?ssl=true', 'Start it with rediss://'],
     [{ url: 'redis://:hunter2@redis.internal' }, 'Pass a URL directly as "connection"'],
+    [{ url: 'rediss://:hunter2@redis.internal', tls: { ca: 'pem' } }, 'new Redis(url, { tls, lazyConnect: true })'],
     [{ host: 'rediss://:hunter2@redis.internal' }, 'Pass a URL directly as "connection"'],
     [{ sentinels: ['redis://a:26379'], name: 'locks' }, '"sentinels" as { host, port }'],
   ])('is rejected if a part of it would be lost: %j', (source, what) => {
