@@ -37,8 +37,8 @@ const plain = (cell = ''): string => /`(.+?)`/.exec(cell)?.[1] ?? cell;
 
 describe('code blocks', () => {
   const blocks = [...originals, ...guides, broken].flatMap((page) => codeBlocks(page, read(page)));
-  // Only the long suite installs Mongoose and Prisma.
-  const hasTypes = (code: string): boolean => hasOrms() || !/from '(?:mongoose'|\.\/prisma)/.test(code);
+  // Only the long suite installs Prisma.
+  const hasTypes = (code: string): boolean => hasOrms() || !code.includes('PrismaService');
   const problems = typeCheck(blocks.filter(({ language, code }) => language === 'ts' && hasTypes(code)));
 
   it('are TypeScript that compiles, or are marked as another language', () => {

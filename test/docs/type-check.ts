@@ -50,9 +50,8 @@ export function typeCheck(blocks: readonly CodeBlock[]): Problem[] {
   const folders = new Set([...files.keys()].map((path) => dirname(path)));
   // redlock's `exports` leave out its types.
   const redlock = [join(root, 'node_modules/redlock/dist/index.d.ts')];
-  const mongoose = [join(ORMS_FOLDER, 'node_modules/mongoose/types/index.d.ts')];
   const prisma = [join(ORMS_FOLDER, 'prisma7/client/index.d.ts')];
-  const options = { ...compilerOptions(), paths: { redlock, mongoose, 'prisma-client': prisma } };
+  const options = { ...compilerOptions(), paths: { redlock, 'prisma-client': prisma } };
   const disk = ts.createCompilerHost(options);
   const host: ts.CompilerHost = {
     ...disk,

@@ -5,8 +5,7 @@ import { makeLost } from 'nestjs-redis-lock/testing';
 import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
 import { DataSource, EntitySchema, type EntityManager } from 'typeorm';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { ChildProcess } from '../../support/processes/child-process.js';
-import { describeWithMariadb, sharedRedisUrl } from '../../support/servers/redis.js';
+import { describeWithMariadb } from '../../support/servers/redis.js';
 import {
   ClsModule,
   ClsPluginTransactional,
@@ -15,7 +14,6 @@ import {
   TransactionHost,
 } from '../../transactions/support/cls.js';
 import { addInvoice, DatabaseFixture, pay } from '../../transactions/support/database.js';
-import { compile, temporaryFolder } from '../run.js';
 import { importConsumer, type Deposit } from './queue-recipes.js';
 import { Race, twoNodes } from './race.js';
 import { blockOf, importRecipe } from './recipe.js';
@@ -30,10 +28,6 @@ interface Wallets {
 
 interface Deposits {
   add(id: number, amount: number, paymentId: string): Promise<void>;
-}
-
-interface TopUps {
-  add(paymentId: string, id: number, amount: number): Promise<void>;
 }
 
 type Credit = (deposit: Deposit) => Promise<void>;
@@ -218,66 +212,6 @@ describeWithMariadb("The manual's", () => {
         await expect(one({ ...deposit, account: 2 })).rejects.toThrow('No such wallet');
         expect(await manager.count(LedgerEntry)).toBe(0);
       });
-    });
-  });
-
-  describe('top-up', () => {
-    const PAGE = 'docs/idempotent.md';
-    let manager: EntityManager;
-    let nodes: [TopUps, TopUps];
-
-    beforeEach(async () => {
-      manager = await tablesOf(Wallet, LedgerEntry);
-      await manager.insert(Wallet, { id: 1, balance: 100 });
-      manager.connection.subscribers.push({ beforeInsert: race.slowWork });
-      const recipe = await importRecipe<{ TopUps: Type<TopUps> }>(PAGE, 'class TopUps', {
-        given: { dataSource: manager.connection, Wallet, LedgerEntry },
-      });
-      const providers = [recipe.TopUps];
-      nodes = await twoNodes(async () =>
-        (await fixture.module({ providers, lock: { wait: '50s' } })).get(recipe.TopUps),
-      );
-    });
-
-    const balance = async () => manager.sum(Wallet, 'balance');
-
-    test('is credited once if it is repeated', async () => {
-      await race.repeat(nodes, async (node) => node.add('a', 1, 30));
-      expect(await balance()).toBe(130);
-    });
-
-    test('is credited once if its node is killed between the commit and the stored result', async () => {
-      await using folder = await temporaryFolder();
-      const node = ChildProcess.start(new URL('killed-top-up.mjs', import.meta.url), {
-        url: sharedRedisUrl(),
-        prefix: fixture.prefix,
-        databaseUrl: database.url,
-        recipe: await folder.write('recipe.js', compile(blockOf(PAGE, 'class TopUps'))),
-        schemas: { Wallet: Wallet.options, LedgerEntry: LedgerEntry.options },
-      });
-      fixture.closeLater(() => node.kill('SIGKILL'));
-      expect([(await node.exit()).signal, node.errors, await balance()]).toEqual(['SIGKILL', '', 130]);
-
-      const afterTransactionCommit = jest.fn<() => void>();
-      manager.connection.subscribers.push({ afterTransactionCommit });
-      for (const each of nodes) await each.add('a', 1, 30);
-      // The first retry has found no result, and run the work again.
-      expect(afterTransactionCommit).toHaveBeenCalledTimes(1);
-      expect(await balance()).toBe(130);
-    });
-
-    test('is credited once if its lock is lost', async () => {
-      const finish = await race.pause(async () => nodes[0].add('a', 1, 30));
-      await race.loseLock('top-up:a');
-      await nodes[1].add('a', 1, 30);
-      // With snapshot isolation, MariaDB already refuses the insert because the row is newer than the snapshot.
-      expect(await finish()).toMatchObject({ code: expect.stringMatching(/^ER_(DUP_ENTRY|CHECKREAD)$/) });
-      expect(await balance()).toBe(130);
-    });
-
-    test('leaves no row for a missing wallet', async () => {
-      await expect(nodes[0].add('a', 2, 30)).rejects.toThrow('No such wallet');
-      expect(await manager.count(LedgerEntry)).toBe(0);
     });
   });
 

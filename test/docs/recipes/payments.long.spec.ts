@@ -8,7 +8,7 @@ import { deferred, waitFor } from '../../support/time/wait-for.js';
 import { sections, tableRows } from '../markdown.js';
 import { readPage } from '../pages.js';
 import { twoNodes } from './race.js';
-import { blockOf, importRecipe } from './recipe.js';
+import { blockOf, importCode, importRecipe } from './recipe.js';
 
 const PAGE = 'docs/idempotency-reference.md';
 
@@ -17,6 +17,16 @@ type Edit = [placeholder: string | RegExp, code: string];
 const SHORT_LIMIT: Edit = ['10_000', '1_000'];
 const SHORT_LIMIT_ON_METHOD: Edit = [/10_000(.*)(@UseInterceptors\(timeLimit\))(.*@Post\(\))/s, '1_000$1$3 $2'];
 const SCOPE_FUNCTION: Edit = [/'payments:<.*>'/, '({ user }) => lockKey`payments:${user.tenantId}:${user.id}`'];
+
+/** The guide's controller with the tenant in its scope and its provider's key, and the reference's time limit. */
+const TIMED_ROUTE = [
+  "import { UseInterceptors } from '@nestjs/common';",
+  blockOf(PAGE, 'const timeLimit'),
+  blockOf('docs/idempotent.md', 'class PaymentsController')
+    .replace('export class', '@UseInterceptors(timeLimit) $&')
+    .replace('<user.id>', '<user.tenantId>:$&')
+    .replace('${user.id}', '${user.tenantId}:$&'),
+].join('\n');
 
 const pay = async (node: TestServer, headers = {}) =>
   node.post('/payments', { amount: 10 }, { tenant: '3', 'idempotency-key': 'k1', ...headers });
@@ -33,10 +43,9 @@ describeWithRedis('The idempotency reference', () => {
       await answered.promise;
       return { id };
     };
-    const { PaymentsController } = await importRecipe<{ PaymentsController: Type }>(PAGE, 'const timeLimit', {
-      given: { charge, lockKey },
-      ...(replace && { replace }),
-    });
+    const code = replace ? TIMED_ROUTE.replace(...replace) : TIMED_ROUTE;
+    if (replace && code === TIMED_ROUTE) throw new Error(`The route has no ${String(replace[0])}`);
+    const { PaymentsController } = await importCode<{ PaymentsController: Type }>(code, { charge, lockKey });
     return { nodes: await serve(platform, PaymentsController), charged, answer: () => answered.resolve() };
   }
 
@@ -75,16 +84,17 @@ describeWithRedis('The idempotency reference', () => {
       expect(charged).toEqual(['3:7:k1', '4:7:k1']);
     });
 
-    test.each([
-      [PAGE, '3:7:k1'],
-      ['docs/idempotent.md', '7:k1'],
-    ])('in %s that gives its provider one key, however a retry spells the header', async (page, key) => {
+    test('that gives its provider one key, however a retry spells the header', async () => {
       const charge = jest.fn<(amount: number, key: string) => Promise<never>>(async () => {
         throw new GatewayTimeoutException('The provider has charged, but its reply was lost');
       });
-      const recipe = await importRecipe<{ PaymentsController: Type }>(page, 'class PaymentsController', {
-        given: { charge },
-      });
+      const recipe = await importRecipe<{ PaymentsController: Type }>(
+        'docs/idempotent.md',
+        'class PaymentsController',
+        {
+          given: { charge },
+        },
+      );
       const [one, other] = await serve(platform, recipe.PaymentsController);
       for (const [node, header] of [
         [one, 'k1'],
@@ -94,7 +104,7 @@ describeWithRedis('The idempotency reference', () => {
         expect((await pay(node, { 'idempotency-key': header })).status).toBe(504);
         await unlocked();
       }
-      expect(charge.mock.calls.map(([, given]) => given)).toEqual([key, key, key]);
+      expect(charge.mock.calls.map(([, given]) => given)).toEqual(['7:k1', '7:k1', '7:k1']);
     });
 
     test('that gives retries a 409 if its interceptor moves above @IdempotentHandler', async () => {
