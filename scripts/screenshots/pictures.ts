@@ -28,11 +28,12 @@ const burst: Picture['before'] = async (page) => {
   await page.getByRole('button', { name: 'Start the burst' }).click();
   await page
     .getByRole('figure', { name: 'Orders a second' })
-    .getByText(/^at most [1-9]/)
+    .getByText(/^recent peak [1-9]/)
     .waitFor();
   await sleep(2_000);
   await page.getByRole('button', { name: 'Kill node-2' }).click();
-  await page.getByText('node-2 is back').waitFor();
+  await page.getByText('node-2 has restarted').waitFor();
+  await page.getByRole('button', { name: 'Kill node-2' }).waitFor();
 };
 
 export const pictures: readonly Picture[] = [
