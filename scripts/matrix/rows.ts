@@ -39,7 +39,7 @@ const oldestNest = oldestPeers['@nestjs/core'] ?? '';
 const terminus11 = { '@nestjs/terminus': '11.1.1' };
 const terminus12 = { '@nestjs/terminus': '12.2.1' };
 const config4 = { '@nestjs/config': '4.0.4' };
-const config12 = { '@nestjs/config': '12.1.2' };
+const config12 = { '@nestjs/config': '12.1.3' };
 const jest = { jest: '30.5.2', 'ts-jest': '29.4.16', '@types/jest': '30.0.1' };
 const vitest = { vitest: '5.1.2', vite: '8.4.6' };
 
