@@ -17,14 +17,8 @@ const CATALOGUE = { items: [{ id: 1, name: '茶 🍵', cents: 450 }] };
 const PAYMENT = { id: 'p1', orderId: '1', cents: 450 };
 const PURCHASED = { status: 400, body: { message: 'User has already purchased' } };
 
-/** What only the release uses: a second lock around its migrations, copies of its tasks' runs, and a second fence. */
-const RETIRED = [
-  'flash-sale:lock:{schema}',
-  'flash-sale:lock:{scheduler:relay:runs}',
-  'flash-sale:lock:{scheduler:reconcile-sale:runs}',
-  'flash-sale:lock:{scheduler:pending-orders:runs}',
-  '{flash-sale:product:<id>}:fence',
-];
+/** A node reads a task's separate history only until the task has a record, so only the first node does. */
+const READ_ONCE = /^flash-sale:lock:\{scheduler:.+:runs\}$/;
 
 /** The app's part of a key or channel: without ids and times, and without what the library or BullMQ append. */
 function patternOf(name: string): string {
@@ -224,7 +218,7 @@ describeWithServers("Today's example app beside", () => {
         now = await start(today);
         await persisted(now, reserved.body.orderId);
         await trade(now, 5);
-        const unused = (): string[] => oldNames.filter((name) => !usedNames.has(name) && !RETIRED.includes(name));
+        const unused = (): string[] => oldNames.filter((name) => !usedNames.has(name) && !READ_ONCE.test(name));
         await Promise.allSettled([waitFor(() => unused().length === 0)]);
         expect(oldNames).toContain('flash-sale:{sale}:gate:<id>');
         expect(unused()).toEqual([]);

@@ -6,7 +6,7 @@ import { waitFor } from '../support/time/wait-for.js';
 import { describeBothWays, type Version } from './support/versions.js';
 
 describeWithRedisServer('Features built on locks:', () => {
-  describeBothWays('one Redis', ({ release, first, second, servers, queued }) => {
+  describeBothWays('one Redis', ({ first, second, servers, queued }) => {
     test('templates give the same keys', () => {
       const values = [7, -1.5, 2n ** 70n, true, 'a:b', '{a}', '100%', 'a\\b', 'A b', '订单', '<id>'];
       const keysOf = ({ library }: Version): string[] =>
@@ -20,11 +20,14 @@ describeWithRedisServer('Features built on locks:', () => {
       expect(await second.locks.guard('report', () => 'ran').call(job)).toBeUndefined();
     });
 
-    test("a tick runs once if today's node catches up", async () => {
+    test.each([
+      ['first', first],
+      ['second', second],
+    ])('a tick runs once if only the %s node catches up', async (_, catching) => {
       const job = { cronTime: new CronTime(new Date()) };
       let runs = 0;
-      const guarded = [first, second].map(({ locks, checkout }) =>
-        locks.guard('report', () => ++runs, checkout === release ? {} : { catchUp: '1h', attempts: 3 }),
+      const guarded = [first, second].map((version) =>
+        version.locks.guard('report', () => ++runs, version === catching ? { catchUp: '1h', attempts: 3 } : {}),
       );
       for (const task of [...guarded, ...guarded]) await task.call(job);
       const record = await waitFor(async () => servers[0]?.get('lock:{scheduler:report}:answer'));
@@ -37,9 +40,8 @@ describeWithRedisServer('Features built on locks:', () => {
         const onTick = locks.guard('often', () => void seconds.push(Math.floor(Date.now() / 2_000)));
         return CronJob.from({ cronTime: '*/2 * * * * *', onTick, start: true });
       });
-      const today = first.checkout === release ? second : first;
       // A stopped job has no next tick, so the list is read first.
-      const tasks = await waitFor(async () => seconds.length >= 3 && today.locks.listTasks()).finally(() =>
+      const tasks = await waitFor(async () => seconds.length >= 3 && second.locks.listTasks()).finally(() =>
         jobs.forEach((job) => void job.stop()),
       );
       expect(seconds).toEqual([...new Set(seconds)]);
@@ -51,12 +53,11 @@ describeWithRedisServer('Features built on locks:', () => {
       expect(await second.locks.guard('report', () => 'ran', { every: '1m' })()).toBeUndefined();
     });
 
-    test("today's node shortens a cooldown that the release set for a longer interval", async () => {
-      const [now, old] = first.checkout === release ? [second, first] : [first, second];
-      expect(await old.locks.guard('report', () => 'ran', { every: '24h' })()).toBe('ran');
-      expect(await now.locks.guard('report', () => 'ran', { every: '1m' })()).toBeUndefined();
+    test('a node shortens a cooldown that the other version set for a longer interval', async () => {
+      expect(await first.locks.guard('report', () => 'ran', { every: '24h' })()).toBe('ran');
+      expect(await second.locks.guard('report', () => 'ran', { every: '1m' })()).toBeUndefined();
       expect(await servers[0]?.pttl('lock:{scheduler:report}')).toBeLessThanOrEqual(54_000);
-      expect(await old.locks.tryAcquire('scheduler:report')).toBeNull();
+      expect(await first.locks.tryAcquire('scheduler:report')).toBeNull();
     });
 
     test('an election has one leader, and the other version succeeds it', async () => {
@@ -131,20 +132,25 @@ describeWithRedisServer('Features built on locks:', () => {
       expect(await servers[0]?.exists('lock:{key}')).toBe(0);
     });
 
-    test('a job of either version ends today\'s "keep" reservation, whether the holder or another job made it', async () => {
-      const [now, old] = first.checkout === release ? [second, first] : [first, second];
-      const request = await now.locks.acquire('key');
-      await (await first.locks.join(request.serialize({ keep: '1m' }))).release();
-      expect(await request.release()).toBe('released');
+    test.each([
+      ['the same', first, second],
+      ['the other', second, first],
+    ])(
+      'a job ends a "keep" reservation of %s version, whether the holder or another job made it',
+      async (_, keeper, other) => {
+        const request = await keeper.locks.acquire('key');
+        await (await first.locks.join(request.serialize({ keep: '1m' }))).release();
+        expect(await request.release()).toBe('released');
 
-      const lock = await old.locks.acquire('key', { wait: 0 });
-      const job = await now.locks.join(lock.serialize());
-      const text = job.serialize({ keep: '1m' });
-      expect([await job.release(), await lock.release()]).toEqual(['kept', 'released']);
-      expect(await old.locks.tryAcquire('key')).toBeNull();
-      await (await first.locks.join(text)).release();
-      expect(await servers[0]?.exists('lock:{key}')).toBe(0);
-    });
+        const lock = await other.locks.acquire('key', { wait: 0 });
+        const job = await keeper.locks.join(lock.serialize());
+        const text = job.serialize({ keep: '1m' });
+        expect([await job.release(), await lock.release()]).toEqual(['kept', 'released']);
+        expect(await other.locks.tryAcquire('key')).toBeNull();
+        await (await first.locks.join(text)).release();
+        expect(await servers[0]?.exists('lock:{key}')).toBe(0);
+      },
+    );
 
     test.each<[string, (version: Version, token: number) => Promise<void>]>([
       ['fence', ({ locks }, token) => locks.fence('key', token)],
@@ -162,7 +168,7 @@ describeWithRedisServer('Features built on locks:', () => {
       await expect(failing.call(job)).rejects.toThrow('broke');
       await first.locks.close();
       const guarded = second.locks.guard('export', () => undefined, { attempts: 2, job: () => job });
-      const reader = (first.checkout === release ? second : first).client();
+      const reader = first.client();
       const task = await waitFor(async () => (await reader.listTasks()).find(({ lastSuccess }) => lastSuccess));
       expect(task.runs).toMatchObject([
         { attempt: 2, failed: false },

@@ -5,8 +5,8 @@ import { describeIf } from '../../support/servers/redis.js';
 import { BuiltCommit } from './built-commit.js';
 import type { Checkout } from './checkout.js';
 
-/** 4.0.0, whose nodes run beside today's during a rolling update. */
-const LAST_RELEASE = new BuiltCommit('2c9a3b99d3334bedd52e2ca2eed9e74685c00d8c');
+/** 5.0.0, whose nodes run beside today's during a rolling update. */
+const LAST_RELEASE = new BuiltCommit('525c15487690af36fb9d99953eebfb19474e5422');
 
 const BUILD_TIMEOUT_MS = 10 * 60_000;
 

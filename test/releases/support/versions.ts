@@ -42,7 +42,6 @@ export class Version {
 }
 
 export interface Versions {
-  readonly release: Checkout;
   readonly first: Version;
   readonly second: Version;
   /** A plain connection to each server. */
@@ -95,7 +94,7 @@ export function describeBothWays(topology: keyof typeof TOPOLOGIES, tests: (vers
       await Promise.all([old, now].flatMap(({ opened }) => opened.splice(0)).map((each) => each.close()));
     });
 
-    describe('first, today second', () => tests({ release, first: old, second: now, servers, queued }));
-    describe('second, today first', () => tests({ release, first: now, second: old, servers, queued }));
+    describe('first, today second', () => tests({ first: old, second: now, servers, queued }));
+    describe('second, today first', () => tests({ first: now, second: old, servers, queued }));
   });
 }
