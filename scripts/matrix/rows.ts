@@ -227,8 +227,8 @@ export const instrumentedRow = {
 
 export const bunRow = {
   name: 'bun',
-  what: 'Bun, Nest 12: a lock, a task, an election and the watchdog thread',
-  packages: { bun: '1.5.0', ...core12, ...common, ...ioredis6 },
+  what: 'Bun, Nest 12: a lock, a task, an election, the watchdog thread and an imported Drizzle',
+  packages: { bun: '1.5.0', 'drizzle-orm': '0.45.4', ...core12, ...common, ...ioredis6 },
 };
 
 /** OpenTelemetry's instrumentation doesn't support Nest 12. */

@@ -1,5 +1,6 @@
-// Uses a lock, a task, an election and the watchdog thread in a Nest application context.
+// Uses a lock, a task, an election, the watchdog thread and an imported Drizzle in a Nest application context.
 import { NestFactory } from '@nestjs/core';
+import { drizzle } from 'drizzle-orm/sqlite-proxy';
 import { LockService, RedisLockModule } from 'nestjs-redis-lock';
 import assert from 'node:assert';
 import { AsyncLocalStorage } from 'node:async_hooks';
@@ -20,6 +21,9 @@ assert.ok(lock.held);
 assert.strictEqual(await lock.release(), 'released');
 
 assert.strictEqual(await locks.guard('poll', () => 'ran', { every: '1m' })(), 'ran');
+
+const lockLate = async () => locks.run('invoice', () => 1).then(async () => locks.isLocked('invoice'));
+assert.ok(await drizzle(async () => ({ rows: [] })).transaction(lockLate));
 
 const request = new AsyncLocalStorage();
 const contextOfLeader = new Promise((resolve) =>
