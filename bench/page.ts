@@ -79,8 +79,10 @@ const PARTS: Record<string, () => Promise<unknown>> = {
   },
 
   async sentences() {
-    process.stdout.write('Compare these with the sentences under "Scheduled tasks" and "Load time":\n');
-    for (const script of ['idle-tasks.ts', 'watchdog-thread.ts'])
+    process.stdout.write(
+      'Compare these with the sentences under "Two more costs", "Scheduled tasks" and "Load time":\n',
+    );
+    for (const script of ['requests.ts', 'idle-tasks.ts', 'watchdog-thread.ts'])
       execFileSync(process.execPath, [`bench/${script}`], { cwd: root, stdio: 'inherit' });
   },
 };
