@@ -8,6 +8,7 @@ import { IdempotentHandler, Locked, LockedHandler, RedisLockModule } from 'nestj
 
 const [, , platform, connection] = process.argv;
 
+/* oxlint-disable no-unused-vars -- what a method is handed is what is measured */
 class Shop {
   async values(id: string, _body: object) {
     return { id };
