@@ -71,6 +71,34 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
     await next.release();
   });
 
+  test.each([
+    ['the lock', '', undefined],
+    ['its members', ':members', undefined],
+    ['the lock, with replicas', '', { ack: 1, timeoutMs: 20_000 }],
+  ])('renews a share while a move has taken only %s', async (name, part, replicas) => {
+    const [slot, lock] = [fixture.slotOf(name), physicalKey(fixture.prefix, name)];
+    const from = await fixture.cluster.masterOf(slot);
+    const masters = await Promise.all([0, 8_000, 16_000].map(async (any) => fixture.cluster.masterOf(any)));
+    const to = masters.find((node) => node !== from)!;
+    const store = new RedisLockStore({
+      connection: { cluster: fixture.cluster.seeds },
+      prefix: fixture.prefix,
+      commandTimeoutMs: 10_000,
+      warnings: { warn: () => {} },
+    });
+    fixture.closeLater(async () => store.close());
+    const lease = { key: name, member: 'web#1', leaseMs: 60_000, share: { permits: 1, limit: 3 } };
+    const { token } = await store.acquire({ ...lease, withinMs: 10_000 });
+    const renew = async (leaseMs: number) =>
+      store.renew([{ ...lease, token, leaseMs, ...(replicas && { replicas }) }])[0];
+    await fixture.cluster.beginMove(slot, to);
+    await ask(from, 'MIGRATE', '127.0.0.1', to.port, lock + part, 0, 10_000);
+    const during = await renew(120_000).finally(async () => fixture.cluster.finishMove(slot, to));
+    expect(during).toEqual({ status: 'renewed', remainingMs: 120_000 });
+    await renew(600_000);
+    expect(await ask(to, 'PTTL', `${lock}:members`)).toBeGreaterThan(120_000);
+  });
+
   test('serves the waiter and refuses no caller if a release deletes the keys during a move', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const slot = fixture.slotOf('order');

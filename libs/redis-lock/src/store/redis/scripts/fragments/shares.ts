@@ -78,8 +78,8 @@ local function settle()
   if left == -1 then error('${FOREIGN} KEYS[lock]') end
   if not keepAlive(left) then used = 0 end
   if names then
-    -- Renewals don't extend the members hash, so holders can outlive it. HDEL changes nothing, but a server that is out
-    -- of memory lets a script continue once it has written.
+    -- A renewal may leave the members hash out, so holders can outlive it. HDEL changes nothing, but a server that is
+    -- out of memory lets a script continue once it has written.
     redis.call('HDEL', KEYS[members], '${USED_FIELD}')
     for _, name in ipairs(names) do redis.call('HSET', KEYS[members], ownerOf(name), name) end
     redis.call('PEXPIRE', KEYS[members], math.max(left, ${QUEUE_MS}))

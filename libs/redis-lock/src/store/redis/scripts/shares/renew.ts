@@ -1,13 +1,14 @@
 import type { RenewReply } from '../../../lock-store.js';
-import { UNCONFIRMED } from '../../../layout.js';
+import { LIMIT_FIELD, UNCONFIRMED } from '../../../layout.js';
 import { CLOCK } from '../fragments/clock.js';
 import { SHARE_NAMES } from '../fragments/shares.js';
 import { parseRenew } from '../replies.js';
 import { defineScript, lua } from '../script.js';
 
 /**
- * Extends the lease of a holder of a lock with shares, as `renew` does. It uses only the lock key, so it works while a
- * Cluster slot is moving.
+ * Extends the lease of a holder of a lock with shares, as `renew` does. The members hash, which alone tells a
+ * semaphore's size and a reader from a permit, then lasts as long. Its key may be left out: while a Cluster slot is moving,
+ * only a script with a single key is sure to run.
  *
  * ARGV[1]  the owner (`<member>/<token>`)
  * ARGV[2]  its permits
@@ -22,7 +23,7 @@ export const shareRenewScript = defineScript<
   RenewReply
 >(
   'share-renew',
-  ['lock'],
+  ['lock', 'members'],
   lua`${CLOCK}${SHARE_NAMES}
 if ARGV[4] then redis.call('ZREM', KEYS[lock], '') end
 local name, expiry = find(ARGV[1], ARGV[2])
@@ -34,8 +35,12 @@ if left >= lease then
   lease = left
 end
 -- PEXPIRE goes first: a server that is out of memory lets a script continue once it has written.
-if redis.call('PEXPIRE', KEYS[lock], math.max(lease, redis.call('PTTL', KEYS[lock]))) == 0 then return -1 end
+local longest = math.max(lease, redis.call('PTTL', KEYS[lock]))
+if redis.call('PEXPIRE', KEYS[lock], longest) == 0 then return -1 end
 redis.call('ZADD', KEYS[lock], text(math.floor(now / 1000) + lease), name)
+if KEYS[members] and type(redis.pcall('HGET', KEYS[members], '${LIMIT_FIELD}')) == 'string' then
+  redis.call('PEXPIRE', KEYS[members], longest)
+end
 return lease
 `,
   parseRenew,
