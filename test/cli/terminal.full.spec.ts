@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { LockFixture } from '../support/fixtures/lock-fixture.js';
 import { waitFor } from '../support/time/wait-for.js';
 import { describeWithTerminal, Terminal } from './support/terminal.js';
@@ -80,6 +80,42 @@ describeWithTerminal('In a terminal', () => {
     terminal.type('y\n');
     expect(await terminal.exit()).toBe(1);
     expect(await fixture.holds('order:7')).toEqual([expect.stringContaining(String(next.fencingToken))]);
+  });
+
+  describe.each([
+    ['a lock', {}],
+    ['a semaphore', { permits: 2 }],
+  ])('release of the cooldown of %s', (_, options) => {
+    const coolDown = async (minHold: number): Promise<void> =>
+      fixture.client().run('order:7', () => undefined, { ...options, minHold });
+
+    test('ends it if the user confirms', async () => {
+      await coolDown(600_000);
+      const terminal = run(['release', 'order:7']);
+      await terminal.shows(/Take order:7 away\? /);
+      terminal.type('y\n');
+      expect(await terminal.exit()).toBe(0);
+      expect(terminal.shown).toContain('Ended the minHold cooldown of order:7.');
+      expect(await fixture.isFree('order:7')).toBe(true);
+    });
+
+    test('spares one that began during the prompt', async () => {
+      await coolDown(600_000);
+      const terminal = run(['release', 'order:7']);
+      await terminal.shows(/Take order:7 away\? /);
+      await fixture.client().forceRelease('order:7');
+      await coolDown(3_600_000);
+      terminal.type('y\n');
+      expect(await terminal.exit()).toBe(1);
+      expect(await fixture.isFree('order:7')).toBe(false);
+    });
+  });
+
+  test('release says that readers lose the lock together', async () => {
+    await fixture.client().acquire('order:7', { mode: 'read' });
+    const terminal = run(['release', 'order:7']);
+    await terminal.shows(/Take order:7 away\? /);
+    expect(terminal.shown).toContain('all readers of its process that entered together');
   });
 
   test('release --member leaves the lock to a waiter that acquired it during the prompt', async () => {

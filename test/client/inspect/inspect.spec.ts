@@ -101,6 +101,28 @@ describeWithRedis('inspect', () => {
     await fixture.expectNothingLeft();
   });
 
+  test('counts the permits in their cooldown, also beside holders', async () => {
+    const client = fixture.client();
+    const uploads = client.semaphore('uploads', { permits: 5 });
+    await uploads.run(() => undefined, { take: 2, minHold: '1m' });
+    expect(await client.inspect('uploads')).toMatchObject({ restingPermits: 2, restMs: expect.any(Number) });
+    await uploads.acquire();
+    expect(await client.inspect('uploads')).toMatchObject({ restingPermits: 2, restMs: undefined, holders: [{}] });
+  });
+
+  test.each([
+    ['a reader', { mode: 'read' }, 'semaphore', true],
+    ['one permit', { permits: 3 }, 'semaphore', true],
+    ['two permits', { permits: 3, take: 2 }, 'semaphore', undefined],
+    ['a writer', { mode: 'write' }, 'readWrite', undefined],
+  ] as const)('says whether %s tells the kind once Redis has lost the members', async (_, options, kind, isUnknown) => {
+    const client = fixture.client();
+    await client.acquire('k', options);
+    await fixture.redis.del(`${fixture.redisKey('k')}:members`);
+    const lock = await client.inspect('k');
+    expect([lock.kind, lock.isKindUnknown, lock.permits]).toEqual([kind, isUnknown, undefined]);
+  });
+
   test('shows a key in its cooldown, and a key that was handed off, as locked without holders', async () => {
     const client = fixture.client();
     await (await client.acquire('cooling', { minHold: '1m' })).release();

@@ -54,6 +54,24 @@ describeWithRedis('A lock with shares in Redis', () => {
       expect(await fixture.redis.pttl(membersKey())).toBeGreaterThan(9 * MINUTE);
     });
 
+    test('last as long as a renewed lease, and no longer', async () => {
+      const { token } = await fixture.acquireOrQueue('a#1', { share: READER });
+      await Promise.all(fixture.store.renew([{ key: 'k', member: 'a#1', token, share: READER, leaseMs: 10 * MINUTE }]));
+      const left = await fixture.redis.pttl(membersKey());
+      expect([left > 9 * MINUTE, left <= 10 * MINUTE]).toEqual([true, true]);
+    });
+
+    test.each([
+      ['hash', ['HSET', 'name', 'Ada']],
+      ['string', ['SET', 'Ada']],
+    ] as const)('may be a foreign %s, which a renewal leaves alone', async (_, [command, ...args]) => {
+      const { token } = await fixture.acquireOrQueue('a#1', { share: READER });
+      await fixture.redis.del(membersKey());
+      await fixture.redis.call(command, membersKey(), ...args);
+      const [reply] = fixture.store.renew([{ key: 'k', member: 'a#1', token, share: READER, leaseMs: 10 * MINUTE }]);
+      expect([(await reply)?.status, await fixture.redis.pttl(membersKey())]).toEqual(['renewed', -1]);
+    });
+
     test('include a holder again whose renewals have outlasted them', async () => {
       const { token } = await fixture.acquireOrQueue('a#1', { share: READER });
       await fixture.redis.del(membersKey());
@@ -98,6 +116,14 @@ describeWithRedis('A lock with shares in Redis', () => {
       await fixture.store.release({ key: 'k', member: 'c#1', share, minHoldMs: MINUTE });
       await force('a#1');
       expect(await fixture.store.holders('k')).toMatchObject({ permits: 2, holders: [{ holder: 'b#1' }] });
+    });
+
+    test('of the member minHold ends the cooldowns, serves the queue and leaves the holders alone', async () => {
+      const share = { permits: 1, limit: 2 };
+      for (const member of ['a#1', 'b#1', 'c#1']) await fixture.acquireOrQueue(member, { share });
+      await fixture.store.release({ key: 'k', member: 'b#1', share, minHoldMs: MINUTE });
+      expect(await force('minHold')).toMatchObject({ released: [], removed: [], reopened: true });
+      expect(await fixture.holders()).toEqual(['a#1', 'c#1']);
     });
 
     test('does not claim to have ended a cooldown if there was none', async () => {

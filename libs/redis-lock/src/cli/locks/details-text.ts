@@ -42,20 +42,32 @@ const TAKEN = { read: 'is read-locked', write: 'is write-locked', lock: 'is held
 
 /** Describes who holds a lock and who waits for it. */
 export function detailsText(lock: LockDetails, { style, width }: Output, target: Target): string {
-  const { key, holders, waiters, waiting, permits } = lock;
+  const { key, holders, waiters, waiting, permits, restingPermits } = lock;
   const kind = permits === undefined ? kindText(lock) : `semaphore of ${permits}`;
   const parts = [`${style('bold', printable(key))} ${stateText(lock, target)}${kind === '' ? '' : ` (${kind})`}`];
+  if (restingPermits !== undefined) parts.push(restingText(lock, restingPermits));
   if (holders.length > 0) parts.push(tableWithFullLastColumn(holders, HOLDERS, style, width));
   if (waiters.length > 0) parts.push(tableWithFullLastColumn(waiters, WAITERS, style, width));
   if (waiting > waiters.length) parts.push(`${waiting - waiters.length} more waiting.`);
   return parts.join('\n\n');
 }
 
-function stateText({ key, holders, restMs, handedOff, waiting }: LockDetails, { prefix, servers }: Target): string {
+function restingText({ holders, permits, restMs }: LockDetails, resting: number): string {
+  const taken = holders.reduce((sum, holder) => sum + holder.permits, resting);
+  const until = restMs === undefined ? '' : `, for up to ${durationText(restMs)}`;
+  const free = permits === undefined ? '' : ` Free: ${Math.max(0, permits - taken)}.`;
+  return `Permits in their minHold cooldown: ${resting}${until}.${free}`;
+}
+
+function stateText(
+  { key, holders, restMs, restingPermits, handedOff, waiting }: LockDetails,
+  { prefix, servers }: Target,
+): string {
   const [first] = holders;
   const nodes = Math.max(...holders.map((holder) => holder.nodes ?? Infinity));
   if (first && nodes <= servers.length / 2) return `may be held: ${nodes} of ${servers.length} servers confirmed it`;
   if (first) return TAKEN[first.mode];
+  if (restingPermits !== undefined) return 'has no holder';
   if (restMs !== undefined) return `is in its minHold cooldown for another ${durationText(restMs)}`;
   if (handedOff) return 'was handed off, and nobody has joined it yet';
   return waiting > 0 ? 'is free, but has waiters' : freeText(key, prefix);

@@ -31,7 +31,8 @@ function leaseText({ holders, restMs }: LockDetails): string {
 const KINDS = { lock: 'lock', semaphore: 'semaphore', readWrite: 'read/write' } as const;
 
 /** The display name of a lock's kind. */
-export function kindText({ kind }: LockDetails): string {
+export function kindText({ kind, isKindUnknown }: LockDetails): string {
+  if (isKindUnknown) return 'semaphore or read';
   return kind === undefined ? '' : KINDS[kind];
 }
 

@@ -9,6 +9,11 @@ export interface LockDetails {
   readonly key: string;
   /** What kind of lock it is; undefined if the key is free and has no waiters. */
   readonly kind: 'lock' | 'semaphore' | 'readWrite' | undefined;
+  /**
+   * Set if the store no longer knows whether the holders are readers or have one permit each. `kind` and their `mode`
+   * then say `semaphore`.
+   */
+  readonly isKindUnknown?: true;
   /** All holders. Callers of one process that read together are a single holder. */
   readonly holders: readonly LockHolding[];
   /** The first 100 waiters, in queue order. One waiter can stand for many callers of its process. */
@@ -20,8 +25,13 @@ export interface LockDetails {
    * is unknown.
    */
   readonly permits: number | undefined;
-  /** The remaining cooldown, in which only `minHold` keeps the key locked, in ms; undefined if there is no cooldown. */
+  /**
+   * The remaining `minHold` cooldown, in ms; undefined if there is none, or if the key has holders. With permits, it's
+   * the longest, and others may be free.
+   */
   readonly restMs: number | undefined;
+  /** How many of a semaphore's permits are in their cooldown, also beside holders; absent if none is. */
+  readonly restingPermits?: number;
   /** Whether the holder has handed the lock off, and no process has joined it yet. */
   readonly handedOff: boolean;
 }
@@ -29,14 +39,17 @@ export interface LockDetails {
 export function toLockDetails({ queued, ...lock }: LockDescription): LockDetails {
   // Protocol 1 allows a lock with shares that has no stored limit, but each waiter stores its own.
   const limit = lock.limit ?? lock.waiters[0]?.share?.limit;
-  const { key, restMs, handedOff } = lock;
+  const { key, restMs, restingPermits, handedOff } = lock;
   const holders = lock.holders.map((holder) => toLockHolding(holder, limit));
   const waiters = lock.waiters.map(toLockWaiter);
   const isClosed = restMs !== undefined || handedOff;
-  const mode = holders[0]?.mode ?? waiters[0]?.mode ?? (isClosed ? modeOfLimit(limit) : undefined);
+  const mode = holders[0]?.mode ?? waiters[0]?.mode ?? (isClosed ? modeOfCooldown(limit, restingPermits) : undefined);
   const kind = mode === 'read' || mode === 'write' ? 'readWrite' : mode;
   const permits = kind === 'semaphore' ? limit : undefined;
-  return { key, kind, holders, waiters, waiting: queued, permits, restMs, handedOff };
+  const details: LockDetails = { key, kind, holders, waiters, waiting: queued, permits, restMs, handedOff };
+  if (kind !== 'semaphore') return details;
+  const isKindUnknown = limit === undefined && holders.every((holder) => holder.permits === 1);
+  return { ...details, ...(isKindUnknown && { isKindUnknown }), ...(restingPermits && { restingPermits }) };
 }
 
 /**
@@ -60,6 +73,6 @@ function toLockWaiter({ member, since, share, listening }: DescribedWaiter): Loc
   return share ? { ...common, permits: share.permits } : common;
 }
 
-function modeOfLimit(limit: number | undefined): LockMode {
-  return modeOf(limit === undefined ? undefined : { permits: 1, limit });
+function modeOfCooldown(limit: number | undefined, permits: number | undefined): LockMode {
+  return modeOf((limit ?? permits) === undefined ? undefined : { permits: permits ?? 1, limit: limit ?? 1 });
 }

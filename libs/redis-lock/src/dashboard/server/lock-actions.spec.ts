@@ -1,13 +1,13 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock/core';
 import { MemoryFixture } from '../../../../../test/support/fixtures/memory-fixture.js';
-import { endCooldown } from './lock-actions.js';
+import { endShownCooldown } from './lock-actions.js';
 
 const fixture = MemoryFixture.use();
 
 describe('the end of a cooldown', () => {
-  const end = async (client: LockClient, restMs = 60_000): ReturnType<typeof endCooldown> =>
-    endCooldown(client as never, { action: 'endCooldown', key: 'report', restMs }, 'ann');
+  const end = async (client: LockClient, restMs = 60_000): ReturnType<typeof endShownCooldown> =>
+    endShownCooldown(client as never, { action: 'endCooldown', key: 'report', restMs }, 'ann');
 
   async function inCooldown(minHold = 60_000): Promise<LockClient> {
     const { client } = fixture.client({ store: fixture.store });
@@ -15,11 +15,12 @@ describe('the end of a cooldown', () => {
     return client;
   }
 
-  /** Lets something happen between the client's next look at a lock and what it does about it. */
-  function afterInspecting(client: LockClient, meanwhile: () => Promise<unknown>): void {
-    const inspect = client.inspect.bind(client);
-    jest.spyOn(client, 'inspect').mockImplementationOnce(async (key) => {
-      const lock = await inspect(key);
+  /** Lets something happen between the next look at a lock and what is done about it. */
+  function afterInspecting(meanwhile: () => Promise<unknown>): void {
+    const { admin } = fixture.store;
+    const describeKey = admin.describe.bind(admin);
+    jest.spyOn(admin, 'describe').mockImplementationOnce(async (key) => {
+      const lock = await describeKey(key);
       await meanwhile();
       await fixture.pass(10);
       return lock;
@@ -37,24 +38,32 @@ describe('the end of a cooldown', () => {
   });
 
   test('spares the next holder, if the cooldown runs out while it is read', async () => {
-    const client = await inCooldown(3_000);
+    const client = await inCooldown(500);
     const next = fixture.queue(client, 'report', [{}]);
-    afterInspecting(client, async () => fixture.pass(4_000));
-    expect([await end(client, 3_000), next.map(({ held }) => held)]).toEqual([{ isEnded: false }, [true]]);
+    afterInspecting(async () => fixture.pass(800));
+    expect([await end(client, 500), next.map(({ held }) => held)]).toEqual([{ isEnded: false }, [true]]);
   });
 
   test('spares the next holder, if another operator ends the cooldown at the same time', async () => {
     const client = await inCooldown();
     const next = fixture.queue(client, 'report', [{}]);
-    afterInspecting(client, async () => end(client));
+    afterInspecting(async () => end(client));
     expect([await end(client), next.map(({ held }) => held)]).toEqual([{ isEnded: false }, [true]]);
   });
 
-  test('is refused for a semaphore, whose free permits a caller may take at any time', async () => {
-    const { client } = fixture.client({ store: fixture.store });
-    await client.semaphore('report', { permits: 2 }).run(() => undefined, { minHold: 60_000 });
-    await expect(end(client)).rejects.toMatchObject({ status: 400 });
+  test('spares a cooldown that ends later than the one that was shown', async () => {
+    const client = await inCooldown();
+    expect(await end(client, 58_000)).toEqual({ isEnded: false });
     expect((await client.inspect('report')).restMs).toBe(60_000);
+  });
+
+  test('frees the permits of a semaphore, and spares a caller that takes another meanwhile', async () => {
+    const { client } = fixture.client({ store: fixture.store });
+    const permits = client.semaphore('report', { permits: 3 });
+    await permits.run(() => undefined, { take: 2, minHold: 60_000 });
+    afterInspecting(async () => permits.acquire());
+    expect(await end(client)).toEqual({ isEnded: true });
+    expect(await permits.inspect()).toMatchObject({ available: 2, holders: [{ permits: 1 }] });
   });
 
   test("is refused if the store can't shorten it", async () => {

@@ -48,6 +48,8 @@ export interface LockDescription {
   readonly limit: number | undefined;
   /** The remaining `minHold` cooldown, in ms. Undefined unless the cooldown alone keeps the key locked. */
   readonly restMs: number | undefined;
+  /** How many permits are in their `minHold` cooldown, also beside holders. Absent if none is. */
+  readonly restingPermits?: number;
   /** Whether the holder has handed the lock off, and no member has joined it yet. */
   readonly handedOff: boolean;
 }
@@ -103,7 +105,10 @@ export interface ListReply {
 /** The arguments of {@link LockAdmin.force}. */
 export interface ForceCommand {
   readonly key: string;
-  /** The holder or waiter to remove. Absent removes all holders, and also ends a cooldown or a hand-off. */
+  /**
+   * The holder or waiter to remove. Absent removes all holders, and also ends a cooldown or a hand-off. With shares,
+   * `minHold` stands for all permits in their cooldown.
+   */
   readonly member?: string | undefined;
   /** The operator or process that forces the release. */
   readonly by: string;

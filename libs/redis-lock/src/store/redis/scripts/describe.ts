@@ -16,6 +16,7 @@ type RawDescription = [
   isHandedOff: 0 | 1,
   limit: string,
   queued: number,
+  restingPermits: number,
   ...waiters: RawWaiter[],
 ];
 
@@ -23,16 +24,18 @@ type RawDescription = [
  * Returns the holders and waiters of a lock of any kind, without changing anything.
  *
  * Reply: the holders, the remaining cooldown in ms, 1 if the lock was handed off, the total number of permits or '',
- *        the number of waiters, and the first waiters with their arrival numbers and the shares that they wait for
+ *        the number of waiters, the permits in cooldown, and the first waiters with their arrival numbers and the
+ *        shares that they wait for
  */
 export const describeScript = defineScript<readonly [], RawDescription, ServerDescription>(
   'describe',
   DESCRIBED_KEYS,
   lua`${HAS_QUEUE}${IS_SHARED}${HOLDERS}${SHARERS}
 local isOfShares = isShared()
-local found, rest, isHandedOff = (isOfShares and sharers or holders)()
+local found, rest, isHandedOff, resting
+if isOfShares then found, rest, isHandedOff, resting = sharers() else found, rest, isHandedOff = holders() end
 local limit = isOfShares and redis.call('HGET', KEYS[members], '${LIMIT_FIELD}') or ''
-local answer = {found, rest, isHandedOff, limit, 0}
+local answer = {found, rest, isHandedOff, limit, 0, resting or 0}
 if not hasQueue() then return answer end
 answer[5] = redis.call('ZCARD', KEYS[queue])
 local waiting = redis.call('ZRANGE', KEYS[queue], 0, ${DESCRIBED_WAITERS - 1}, 'WITHSCORES')
@@ -61,9 +64,10 @@ export const describeAllScript = defineScript<
 local all, answers = KEYS, {}
 for first = 1, #all, ${DESCRIBED_KEYS.length} do
   local KEYS = {unpack(all, first, first + ${DESCRIBED_KEYS.length - 1})}
-  local ok, answer = pcall(function()
+  local function describe()
 ${describeScript.lua}
-  end)
+  end
+  local ok, answer = pcall(describe)
   answers[#answers + 1] = ok and answer or 'failed'
 end
 return answers
@@ -77,11 +81,13 @@ function parseDescription([
   isHandedOff,
   limit,
   queued,
+  restingPermits,
   ...waiters
 ]: RawDescription): ServerDescription {
   return {
     holders: holders.map(parseHolder),
     restMs: holders.length === 0 && restMs > 0 ? restMs : undefined,
+    ...(restingPermits > 0 && { restingPermits }),
     handedOff: isHandedOff === 1,
     limit: limit === '' ? undefined : Number(limit),
     queued,

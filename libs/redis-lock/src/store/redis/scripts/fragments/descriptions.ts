@@ -54,22 +54,23 @@ end
 /**
  * `sharers()`: like `holders()`, for a lock with shares, which is never handed off. Each holder is
  * `{member, token, remainingMs, isConfirmed, permits, name in the sorted set}`. `names` alternates between such a name
- * and its score, which is its expiry.
+ * and its score, which is its expiry. A fourth value counts the permits in cooldown.
  */
 export const SHARERS = lua`${CLOCK}${SHARE_NAMES}
 local function sharers()
-  local found, rest = {}, 0
+  local found, rest, resting = {}, 0, 0
   local names = redis.call('ZRANGE', KEYS[lock], 0, -1, 'WITHSCORES')
   for i = 1, #names, 2 do
     local member, token = ownerOf(names[i])
     local left = math.ceil(names[i + 1] - now / 1000)
     if left > 0 and string.find(member, '${COOLDOWN_FIELD}${BEFORE_NUMBER}', 1, true) == 1 then
       rest = math.max(rest, left)
+      resting = resting + permitsOf(names[i])
     elseif left > 0 then
       local isConfirmed = string.find(names[i + 1], '${UNCONFIRMED}', 1, true) and 0 or 1
       found[#found + 1] = {member, token, left, isConfirmed, permitsOf(names[i]), names[i]}
     end
   end
-  return found, rest, 0
+  return found, rest, 0, resting
 end
 `;

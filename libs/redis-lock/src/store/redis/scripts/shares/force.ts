@@ -1,4 +1,4 @@
-import { LIMIT_FIELD } from '../../../layout.js';
+import { BEFORE_NUMBER, COOLDOWN_FIELD, COOLDOWN_HOLDER, LIMIT_FIELD } from '../../../layout.js';
 import { SHARERS } from '../fragments/descriptions.js';
 import { UNQUEUE } from '../fragments/force-release.js';
 import { HAS_QUEUE } from '../fragments/queue.js';
@@ -10,7 +10,7 @@ import { defineScript, lua } from '../script.js';
  * Removes all holders of a lock with shares, or one member, notifies them, and serves the queue. A waiting member only
  * loses its place.
  *
- * ARGV[1]  the member, or '' for all holders and the permits in cooldown
+ * ARGV[1]  the member, 'minHold' for the permits in cooldown, or '' for those and all holders
  * ARGV[2]  who forces it, without white space
  *
  * Reply: as for a plain lock, but with the total number of permits
@@ -30,9 +30,11 @@ for _, holder in ipairs(found) do
     tell(holder[1])
   end
 end
-if ARGV[1] == '' and rest > 0 then
+if (ARGV[1] == '' or ARGV[1] == '${COOLDOWN_HOLDER}') and rest > 0 then
   answer[1] = 1
-  for _, name in ipairs(redis.call('ZRANGE', KEYS[lock], 0, -1)) do remove(name) end
+  for _, name in ipairs(redis.call('ZRANGE', KEYS[lock], 0, -1)) do
+    if string.find(name, '${COOLDOWN_FIELD}${BEFORE_NUMBER}', 1, true) == 1 then remove(name) end
+  end
 end
 if ARGV[1] ~= '' and isQueued then
   answer[2] = unqueue()
