@@ -4,6 +4,7 @@ import { NestFixture } from '../nest/support/nest-fixture.js';
 import type { TestServer } from '../nest/support/test-server.js';
 import { rejection } from '../support/assertions/outcomes.js';
 import { describeWithRedis } from '../support/servers/redis.js';
+import { dailyTask } from '../support/workloads/daily-task.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, textOf, untilCount } from './support/locks-page.js';
@@ -184,12 +185,46 @@ describeWithRedis('The page of one lock', () => {
       expect((await server.locks.inspect('order:7')).restMs).toBeGreaterThan(600_000);
     });
 
-    test('offers no release for the cooldown of a semaphore', async () => {
+    test("counts a semaphore's permits in their cooldown, ends that, and says so in the history", async () => {
       const { url, locks } = await start();
-      await locks.semaphore('order:7', { permits: 2 }).run(() => undefined, { minHold: '10m' });
+      await locks.run('order:7', () => undefined, { permits: 3, minHold: '10m' });
       const page = await openLocks(browser, url + ORDER);
-      await page.locator('.verdict', { hasText: 'minHold' }).waitFor();
-      expect(await page.getByRole('button', { name: 'Release…' }).count()).toBe(0);
+      expect(await textOf(page.locator('.verdict', { hasText: 'minHold' }))).toMatch(
+        /^"minHold" keeps 1 permit in cooldown until .*, and 2 are free\./,
+      );
+      await page.getByRole('button', { name: 'Release…' }).click();
+      await page.getByRole('dialog').getByRole('button', { name: 'Release the lock' }).click();
+      await page.getByText('Nobody holds this lock.').waitFor();
+      expect(await textOf(page.locator('.timeline .bad'))).toMatch(
+        /Cooldown or hand-off ended: the lock dashboard on /,
+      );
+    });
+
+    test('counts the readers that entered together, and says that a release hits them all', async () => {
+      const { url, locks } = await start();
+      await Promise.all(Array.from({ length: 10 }, async () => locks.acquire('order:7', { mode: 'read' })));
+      const page = await openLocks(browser, url + ORDER);
+      await page.locator('.verdict', { hasText: 'Held by 10 callers.' }).waitFor();
+      await page.getByRole('button', { name: 'Release the lock of' }).click();
+      expect(await textOf(page.getByRole('dialog'))).toContain('10 readers of that process entered together');
+    });
+
+    test("keeps a task's buttons in place while it runs", async () => {
+      const { url, locks } = await fixture.server({ imports: [dashboard({ actions: true, taskActions: true })] });
+      const task = dailyTask(fixture, locks, 'report');
+      await locks.runTask('report');
+      const page = await openLocks(browser, `${url}/locks#/lock/scheduler%3Areport`);
+      const pause = page.getByRole('button', { name: 'Pause report' });
+      await page.getByText('Done in').first().waitFor();
+      const before = await pause.boundingBox();
+      const { promise, resolve } = Promise.withResolvers<void>();
+      task.work = async () => promise;
+      const run = locks.runTask('report');
+      await page.getByRole('heading', { name: 'Holders' }).waitFor();
+      await page.getByText('Running for').waitFor();
+      expect((await pause.boundingBox())?.y).toBe(before?.y);
+      resolve();
+      await run;
     });
 
     test('removes a waiting caller from the queue', async () => {

@@ -29,3 +29,11 @@ test.each([
   const found = filterLocks(ROWS, filter, ({ host, pid }) => `${host} (pid ${pid})`);
   expect(found.map(({ key }) => key)).toEqual(keys);
 });
+
+test.each([
+  ['order:*', ['order:411']],
+  ['*:?', ['video:1']],
+  ['rder:*', []],
+])('the pattern %j matches whole keys, as on the command line', (filter, keys) => {
+  expect(filterLocks(ROWS, filter, () => '').map(({ key }) => key)).toEqual(keys);
+});

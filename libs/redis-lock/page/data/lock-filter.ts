@@ -1,5 +1,6 @@
 import type { LockRow } from '../../src/dashboard/frames.js';
 import { fitsTemplate } from '../../src/dashboard/templates.js';
+import { matchesGlob } from '../../src/shared/glob.js';
 
 type Process = LockRow['waitingProcesses'][number];
 
@@ -24,6 +25,7 @@ export function filterLocks(
       contains(key) ||
       contains(template) ||
       [...holders, ...waitingProcesses].some(isWanted) ||
-      fitsTemplate(key.toLowerCase(), wanted),
+      fitsTemplate(key.toLowerCase(), wanted) ||
+      matchesGlob(key.toLowerCase(), wanted),
   );
 }

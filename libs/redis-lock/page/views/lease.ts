@@ -17,10 +17,18 @@ export function leaseLeft({ until, lease, confirmed }: Holder, now: number): Tem
   `;
 }
 
+/** Says what `minHold` keeps after the work. Of a semaphore, that's only some permits. */
+export function cooldownText({ permits, restsUntil }: LockRow): string | undefined {
+  const until = restsUntil === undefined ? undefined : time(restsUntil);
+  if (!permits?.resting) return until && text.cooldownLong(until);
+  const free = permits.all === undefined ? undefined : Math.max(0, permits.all - permits.taken);
+  return text.restingLong(permits.resting, until, free);
+}
+
 /** The lock's lease that ends first, or its cooldown or hand-off. */
-export function leaseOf({ holders, restsUntil, handedOff }: LockRow, now: number): TemplateResult | undefined {
-  if (restsUntil !== undefined)
-    return html`<span title=${text.cooldownLong(time(restsUntil))}>${text.cooldown(time(restsUntil))}</span>`;
+export function leaseOf(row: LockRow, now: number): TemplateResult | undefined {
+  const { holders, restsUntil, handedOff } = row;
+  if (restsUntil !== undefined) return html`<span title=${cooldownText(row)}>${text.cooldown(time(restsUntil))}</span>`;
   if (handedOff) return html`<span title=${text.handedOffLong}>${text.handedOff}</span>`;
   const [first, ...others] = holders;
   if (!first) return undefined;

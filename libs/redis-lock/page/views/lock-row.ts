@@ -19,7 +19,7 @@ export function lockRow(row: LockRow, now: number): TemplateResult {
     <td role="cell">${leaseOf(row, now)}</td>
     <td role="cell" class="number wide">${row.holders[0]?.token}</td>
     <td role="cell" class="wide">
-      ${text.kinds[row.kind]}
+      ${kindName(row)}
       <span class="second">${share(row)}</span>
     </td>
   </tr>`;
@@ -38,7 +38,9 @@ function waiting(row: LockRow, trouble: boolean, now: number): TemplateResult {
 
 function holder(row: LockRow, now: number): TemplateResult {
   const [first] = row.holders;
-  if (!first) return html`<span class="muted">${text.nobody}</span>`;
+  if (!first)
+    return html`<span class="muted">${text.nobody}</span>
+      <span class="second">${row.permits?.resting && text.resting(row.permits.resting)}</span>`;
   const [host, pid] = processParts(first);
   return html`
     <span class="names" title=${processName(first)}>
@@ -58,10 +60,15 @@ function hostName(host: string): TemplateResult {
   return html`<bdi class="line long-host"><span class="start">${start}</span>${end}</bdi>`;
 }
 
+export function kindName({ kind, isKindUnknown }: LockRow): string {
+  return isKindUnknown ? text.unknownKind : text.kinds[kind];
+}
+
 /** Describes a lock's permits, its readers or writer, or on how many Redlock servers it's held. */
-export function share({ permits, kind, holders, held }: LockRow): string | undefined {
+export function share({ permits, kind, holders, held, readers }: LockRow): string | undefined {
   const nodes = holders[0]?.nodes;
   if (permits) return text.permits(permits.taken, permits.all);
-  if (kind === 'readWrite') return holders[0]?.mode === 'write' ? text.writer : text.readers(held);
+  if (holders[0]?.mode === 'write') return text.writer;
+  if (kind === 'readWrite') return text.readers(readers?.count ?? held, readers?.mayHaveMore);
   return nodes === undefined ? undefined : text.nodes(nodes);
 }

@@ -4,8 +4,8 @@ import { heldFor, hasLongWaits } from '../data/long-waits.js';
 import { canBeKey, MAX_KEY_BYTES } from '../data/route.js';
 import { age, count, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
-import { leaseLeft } from './lease.js';
-import { share } from './lock-row.js';
+import { cooldownText, leaseLeft } from './lease.js';
+import { kindName, share } from './lock-row.js';
 import { untrusted, placeholder, processName } from './labels-and-links.js';
 import { outcomeFor } from './dialog.js';
 import { confirmCooldownEnd, confirmRelease } from './release-dialog.js';
@@ -28,19 +28,20 @@ export function lockView(ui: Ui, key: string): TemplateResult {
   const task = state.tasks.get(key);
   return html`
     <h1 class="key">${untrusted(key)}</h1>
-    <p class="muted">${row ? about(row) : undefined}</p>
+    <p class="muted about">${row ? about(row) : undefined}</p>
     <p class="verdict ${row && hasLongWaits(row, now) ? 'trouble' : ''}">
       ${row ? statusText(row, now) : isUnknown ? text.unknownLock : text.loading}
     </p>
-    ${row && state.setup?.actions ? cooldownButton(ui, row) : nothing}
-    <p class="outcome" role="status">${outcomeFor('lock', key)}</p>
-    ${row && row.holders.length > 0 ? holders(ui, row) : nothing}
     ${
+      // The task comes first, or its buttons would move whenever a run begins or ends.
       task
         ? html`<h2 id="tasks">${text.task}</h2>
             ${taskTable([task], ui)}`
         : nothing
     }
+    ${row && state.setup?.actions ? cooldownButton(ui, row) : nothing}
+    <p class="outcome" role="status">${outcomeFor('lock', key)}</p>
+    ${row && row.holders.length > 0 ? holders(ui, row) : nothing}
     ${
       open
         ? html`<div class="columns">
@@ -56,30 +57,37 @@ export function lockView(ui: Ui, key: string): TemplateResult {
 }
 
 function about(row: LockRow): TemplateResult {
-  const parts = [text.kinds[row.kind], share(row)].filter(Boolean).join(' · ');
+  const parts = [kindName(row), share(row)].filter(Boolean).join(' · ');
   return html`${row.template === row.key ? undefined : html`${untrusted(row.template)} · `}${parts}`;
 }
 
 function statusText(row: LockRow, now: number): string {
   const isIdle = row.held === 0 && row.restsUntil === undefined && !row.handedOff;
   const hasWaitText = row.waiting > 0 || !(isIdle || row.candidates);
-  return [holdText(row, now), hasWaitText && text.waitFor(row), row.candidates && text.standBy(row.candidates)]
+  return [
+    holdText(row, now),
+    cooldownText(row),
+    hasWaitText && text.waitFor(row),
+    row.candidates && text.standBy(row.candidates),
+  ]
     .filter(Boolean)
     .join(' ');
 }
 
-function holdText(row: LockRow, now: number): string {
+function holdText(row: LockRow, now: number): string | undefined {
   const [first] = row.holders;
-  if (row.restsUntil !== undefined) return text.cooldownLong(time(row.restsUntil));
+  const callers = row.readers?.count ?? row.held;
+  if (row.restsUntil !== undefined) return undefined;
   if (row.handedOff) return text.handedOffLong;
   if (!first) return text.free;
-  return row.held === 1 ? text.heldBy(processName(first), heldFor(row, now)) : text.heldByMany(row.held);
+  if (callers > 1) return text.heldByMany(callers, row.readers?.mayHaveMore);
+  return text.heldBy(processName(first), heldFor(row, now));
 }
 
-/** A lock with shares gets no button, because its cooldown ends only together with all holders, even a new one. */
-function cooldownButton(ui: Ui, { key, kind, restsUntil }: LockRow): TemplateResult | typeof nothing {
-  if (restsUntil === undefined || kind !== 'lock') return nothing;
-  return html`<button type="button" class="danger" @click=${() => confirmCooldownEnd(key, restsUntil, ui)}>
+function cooldownButton(ui: Ui, row: LockRow): TemplateResult | typeof nothing {
+  const { restsUntil } = row;
+  if (restsUntil === undefined) return nothing;
+  return html`<button type="button" class="danger" @click=${() => confirmCooldownEnd(row, restsUntil, ui)}>
     ${text.release.button}
   </button>`;
 }
@@ -122,11 +130,12 @@ function timeSince({ since }: Holder | Waiter, now: number): TemplateResult {
   return html`${age(now - since)}<span class="second">${text.since(time(since))}</span>`;
 }
 
-/** Describes a member's mode, its permits, or on how many Redlock servers it's the holder. */
-function shareText({ mode, permits, nodes }: Partial<Holder>, { kind }: LockRow): string {
+/** Describes a member's mode, its permits, how many callers it stands for, or on how many Redlock servers it's the holder. */
+function shareText({ mode, permits, callers, nodes }: Partial<Holder>, row: LockRow): string {
   const parts = [
-    kind === 'readWrite' && mode ? text.modes[mode] : undefined,
-    kind === 'semaphore' && permits !== undefined ? text.takes(permits) : undefined,
+    row.kind === 'readWrite' && mode ? text.modes[mode] : undefined,
+    row.permits && permits !== undefined ? text.takes(permits) : undefined,
+    callers === undefined ? undefined : text.callers(callers),
     nodes === undefined ? undefined : text.nodes(nodes),
   ];
   return parts.filter(Boolean).join(' · ');
@@ -137,10 +146,8 @@ const MOST_WAITERS = 100;
 
 /** Describes what a waiter wants, and how many callers it stands for. */
 function waitersOf(waiter: Waiter, open: OpenLock): string {
-  const callers = waiter.callers === undefined ? undefined : text.callers(waiter.callers);
   const parts = [
     shareText(waiter, open),
-    callers,
     waiter.isCandidate && text.candidate,
     waiter.member === '' && text.local,
     waiter.listening === false && text.notListening,

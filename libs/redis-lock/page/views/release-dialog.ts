@@ -1,10 +1,12 @@
 import { html, type TemplateResult } from 'lit-html';
+import type { LockRow } from '../../src/dashboard/frames.js';
 import type { LockMember } from '../../src/shared/lock-members.js';
 import { endCooldown, release } from '../data/actions.js';
 import { untilNextCooldown, untilProcessReturns } from '../data/outdating.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { openDialog } from './dialog.js';
+import { cooldownText } from './lease.js';
 import { processName } from './labels-and-links.js';
 import type { Ui } from './ui.js';
 
@@ -31,7 +33,10 @@ export function confirmRelease({ key, member, holds }: Target, redraw: () => voi
   const details = ({ state, now }: Ui): TemplateResult => {
     // The callers that a waiter stands for come and go while the dialog is open.
     const { since } = state.open?.waiters.find((waiter) => waiter.member === member.member) ?? member;
-    return html`<p>${(holds ? words.held : words.waited)(time(since), now - since)}</p>`;
+    const readers = state.open?.holders.find((holder) => holder.member === member.member)?.callers;
+    const mayBeShared = holds && readers !== 1 && (member.mode === 'read' || state.open?.isKindUnknown);
+    return html`<p>${(holds ? words.held : words.waited)(time(since), now - since)}</p>
+      ${mayBeShared ? html`<p><strong>${words.ofReaders(readers)}</strong></p>` : undefined}`;
   };
   openDialog(
     {
@@ -49,13 +54,14 @@ export function confirmRelease({ key, member, holds }: Target, redraw: () => voi
 }
 
 /** Opens a dialog that offers to end a lock's cooldown. */
-export function confirmCooldownEnd(key: string, restsUntil: number, { state, redraw }: Ui): void {
+export function confirmCooldownEnd(row: LockRow, restsUntil: number, { state, redraw }: Ui): void {
+  const { key } = row;
   const { title, consequences, confirm, done, nothing } = text.endCooldown;
   const act = async (signal: AbortSignal): Promise<string> => {
     const { isEnded } = await endCooldown({ action: 'endCooldown', key, restMs: restsUntil - state.now }, signal);
     return isEnded ? done : nothing;
   };
-  const details = () => html`<p>${text.cooldownLong(time(restsUntil))}</p>`;
+  const details = () => html`<p>${cooldownText(row)}</p>`;
   const lasts = untilNextCooldown(key);
   openDialog({ kind: 'lock', name: key, title, details, consequences, confirm, act, lasts }, redraw);
 }

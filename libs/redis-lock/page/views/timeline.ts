@@ -16,12 +16,16 @@ export function timeline(events: readonly LockEvent[]): TemplateResult {
         html`<li class=${BAD.has(event.what) ? 'bad' : ''}>
           <time>${time(event.at)}</time>
           <div>
-            ${text.events[event.what](event.ms)}${detailOf(event)}
+            ${titleOf(event)}${detailOf(event)}
             <span class="second">${facts(event)}</span>
           </div>
         </li>`,
     )}
   </ol>`;
+}
+
+function titleOf({ what, ms, token }: LockEvent): string {
+  return what === 'forced' && token === undefined ? text.reopened : text.events[what](ms);
 }
 
 function detailOf({ what, detail }: LockEvent): TemplateResult | typeof nothing {

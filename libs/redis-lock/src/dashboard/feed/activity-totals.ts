@@ -1,42 +1,54 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Activity, ActivityPoint, Figures, TemplateRow } from '../frames.js';
 import { addTo, toPercentiles } from '../reporting/histogram.js';
 import { newTally, POINT_MS, POINTS, type Point, type Tally } from '../reporting/messages.js';
 
 export const TIMING: Pick<Activity, 'every' | 'keep'> = { every: POINT_MS, keep: POINTS };
 
-/** How long after the end of a point its reports may take to arrive, in ms. */
+/** How long after the end of a point it's first shown, in ms. Later reports still correct it. */
 const REPORT_DELAY_MS = POINT_MS + 500;
 
 type ByTemplate = ReadonlyMap<string, Tally>;
 
 /** The part of the report collector that the totals need. */
 interface PointSource {
-  /** Grows when a process reports for the first time, which adds its earlier points. */
-  readonly processesSeen: number;
   pointsAt(at: number): readonly Point[];
+}
+
+/** The sum of all processes' points that start at one time. */
+interface Total {
+  readonly parts: readonly Point[];
+  readonly tallies: ByTemplate;
+  readonly point: ActivityPoint;
 }
 
 /** Adds up the recent activity of all processes. */
 export class ActivityTotals {
+  /** A point keeps its identity until its figures change, so `===` detects changes. */
   points: readonly ActivityPoint[] = [];
   /** The sums of all points by template, the most contended first. */
   templates: readonly TemplateRow[] = [];
-  /** Changes when earlier points have changed, because a new process has reported its history. */
-  revision = 0;
-  private talliesByTime: ReadonlyMap<number, ByTemplate> = new Map();
+  private totals: ReadonlyMap<number, Total> = new Map();
 
   constructor(private readonly collector: PointSource) {}
 
   update(): void {
-    const { collector, revision, talliesByTime } = this;
     const last = Math.floor((Date.now() - REPORT_DELAY_MS) / POINT_MS - 1) * POINT_MS;
-    if (revision === collector.processesSeen && talliesByTime.has(last)) return;
-    const known = revision === collector.processesSeen ? talliesByTime : undefined;
-    const times = Array.from({ length: POINTS }, (_, index) => last - (POINTS - 1 - index) * POINT_MS);
-    this.talliesByTime = new Map(times.map((at) => [at, known?.get(at) ?? sumByTemplate(collector.pointsAt(at))]));
-    this.points = [...this.talliesByTime].map(([at, tallies]) => toActivityPoint(at, tallies));
-    this.templates = toTemplateRows([...this.talliesByTime.values()]);
-    this.revision = collector.processesSeen;
+    const totals = Array.from({ length: POINTS }, (_, index) => this.totalAt(last - (POINTS - 1 - index) * POINT_MS));
+    this.totals = new Map(totals.map((total) => [total.point.at, total]));
+    if (totals.every(({ point }, index) => point === this.points[index])) return;
+    this.points = totals.map(({ point }) => point);
+    this.templates = toTemplateRows(totals.map(({ tallies }) => tallies));
+  }
+
+  /** This runs for every frame, so it adds up only what has been reported anew. */
+  private totalAt(at: number): Total {
+    const [parts, before] = [this.collector.pointsAt(at), this.totals.get(at)];
+    if (before?.parts.length === parts.length && parts.every((part, index) => part === before.parts[index]))
+      return before;
+    const tallies = sumByTemplate(parts);
+    const isSame = before && isDeepStrictEqual(tallies, before.tallies);
+    return { parts, tallies, point: isSame ? before.point : toActivityPoint(at, tallies) };
   }
 }
 

@@ -7,10 +7,8 @@ export interface DashboardState {
   /** Undefined until the first scan. An unchanged lock has the same row object as before. */
   readonly rows: ReadonlyMap<string, LockRow> | undefined;
   readonly more: boolean;
-  /** All retained points, the oldest first. */
+  /** All retained points, the oldest first. An unchanged point is the same object as before. */
   readonly points: readonly ActivityPoint[];
-  /** Changes when points that were already sent have changed. */
-  readonly revision: number;
   readonly summary: Pick<Activity, 'templates' | 'hotKeys'>;
   readonly processes: readonly ProcessRow[];
   /** By key. */
@@ -24,7 +22,6 @@ export class FrameBuilder {
   private state: DashboardState | undefined;
   private rows: ReadonlyMap<string, LockRow> = new Map();
   private lastJson: Partial<Record<keyof DashboardState, string>> = {};
-  private latestPointAt = 0;
 
   /** The whole state, for a page that has just connected. */
   fullFrame(): Omit<Frame, 'now'> {
@@ -42,15 +39,14 @@ export class FrameBuilder {
 
   /** Stores a new state, and returns what has changed since the previous one. */
   update(state: DashboardState): Omit<Frame, 'now'> {
-    const { rows, more, summary, processes, status, revision } = state;
+    const { rows, more, summary, processes, status } = state;
     const hadMore = this.state?.more ?? false;
-    const all = this.state?.revision !== revision;
+    const all = !this.state;
+    const points = this.pointChanges(state);
     const taskChanges = this.taskChanges(state);
     this.state = state;
     const [changed, gone] = this.diffRows(rows ?? new Map<string, LockRow>());
-    const points = state.points.filter(({ at }) => all || at > this.latestPointAt);
-    this.latestPointAt = points.at(-1)?.at ?? this.latestPointAt;
-    const hasActivity = this.hasChanged('summary', summary) || points.length > 0 || all;
+    const hasActivity = this.hasChanged('summary', summary) || points.length > 0;
     return {
       ...(changed.length + gone.length > 0 || more !== hadMore ? { locks: { all: false, changed, gone, more } } : {}),
       ...(hasActivity && { activity: { ...TIMING, all, points, ...summary } }),
@@ -58,6 +54,13 @@ export class FrameBuilder {
       ...taskChanges,
       ...(this.hasChanged('status', status) && status),
     };
+  }
+
+  /** The first point that is new or has changed, and all after it. */
+  private pointChanges({ points }: DashboardState): readonly ActivityPoint[] {
+    const sent = new Set(this.state?.points);
+    const first = points.findIndex((point) => !sent.has(point));
+    return first < 0 ? [] : points.slice(first);
   }
 
   private taskChanges({ tasks, areTasksLoading: isLoading }: DashboardState): Pick<Frame, 'tasks' | 'taskList'> {

@@ -298,6 +298,71 @@ describe('a page', () => {
     expect(page.open?.waiters).toMatchObject([{ mode: 'write', callers: 2, since }]);
   });
 
+  test.each([
+    ['reports', reporting, { count: 10, mayHaveMore: false }],
+    ["doesn't report", silent, { count: 1, mayHaveMore: true }],
+  ])(
+    'knows whether it has counted all readers that entered together if their process %s',
+    async (_, process, readers) => {
+      const lock = process().readWrite('catalog');
+      const writer = await lock.write.acquire();
+      for (let n = 0; n < 10; n++) void lock.read.acquire({ reentrant: false });
+      await fixture.pass(10);
+      await writer.release();
+      expect((await shown()).locks.get('catalog')).toMatchObject({ held: 1, readers });
+    },
+  );
+
+  test('has the end of a cooldown once, although another process has ended it and exited', async () => {
+    const [holder, operator] = [reporting(), silent()];
+    reporting();
+    await holder.run('report', () => undefined, { minHold: '1m' });
+    await fixture.pass(10);
+    await operator.forceRelease('report', { by: 'ann' });
+    void operator.close();
+    await shown();
+    const { page } = open('report');
+    await fixture.pass(2_000);
+    expect(page.open?.events).toMatchObject([
+      { what: 'acquired' },
+      { what: 'kept' },
+      { what: 'forced', detail: 'ann' },
+    ]);
+  });
+
+  test('has the activity of a process that came and went between two requests, but no row for it', async () => {
+    const page = await shown();
+    const client = reporting();
+    await client.run('report', () => undefined);
+    void client.close();
+    await fixture.pass(10_000);
+    expect([page.activity?.templates, page.processes]).toMatchObject([[{ template: 'report', acquired: 1 }], []]);
+  });
+
+  test('keeps a point until it leaves the plot', async () => {
+    await reporting().run('report', () => undefined);
+    const page = await shown();
+    const [at] = page.activity?.points.filter(({ total }) => total.acquired > 0).map((point) => point.at) ?? [];
+    while (page.activity?.points[0]?.at !== at) await fixture.pass(500);
+    await fixture.pass(2_000);
+    expect(page.activity?.points[0]).toMatchObject({ at, total: { acquired: 1 } });
+  });
+
+  test("drops a removed task although its process hasn't heard of that, until it runs again", async () => {
+    const client = silent();
+    jest.spyOn(new Reporter(client as never), 'taskRemoved').mockReturnValue();
+    const tick = client.guard('report', () => undefined, { every: 1_000 });
+    await tick();
+    const page = await shown();
+    expect(page.tasks.size).toBe(1);
+    await client.removeTask('report');
+    await fixture.pass(5_000);
+    expect(page.tasks.size).toBe(0);
+    await tick();
+    await fixture.pass(5_000);
+    expect(page.tasks.get('scheduler:report')?.runs).toHaveLength(1);
+  });
+
   test('learns that its lock has never been readable', async () => {
     jest.spyOn(fixture.store.admin, 'describe').mockRejectedValue(new TypeError('It is not a lock'));
     await shown();

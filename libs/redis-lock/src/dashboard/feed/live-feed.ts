@@ -68,6 +68,7 @@ export class LiveFeed {
       rowOf: rowFor,
       eventsOf: (key) => this.collector.eventsOf(key),
       waitsOf: (key) => this.collector.waits.get(key),
+      reportOf: (process) => this.collector.reportOf(process),
       updateList: (lock) => this.lockPoller.update(lock),
     });
     this.collector = new ReportCollector(
@@ -189,10 +190,9 @@ export class LiveFeed {
       rows: lockPoller.hasScanned ? lockPoller.rows : undefined,
       more: lockPoller.more,
       points: activity.points,
-      revision: activity.revision,
       summary: { templates: activity.templates, hotKeys: collector.hotKeys },
       processes: toProcessRows(lockPoller.processes, reports),
-      tasks: mergeTaskRows(tasks.rows, reports),
+      tasks: mergeTaskRows(tasks.rows, reports, (key) => tasks.missingAt(key)),
       areTasksLoading: tasks.isLoading,
       status: { listing: lockPoller.listing, deaf: collector.isPubSubRefused, problems: this.problems() },
     };

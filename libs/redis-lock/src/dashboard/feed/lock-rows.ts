@@ -25,17 +25,20 @@ interface RowContext {
 
 /** Converts a lock to its row. The row stays equal from one read to the next unless the lock has changed. */
 export function toLockRow(lock: LockDetails, context: RowContext): LockRow {
-  const { key, kind = 'lock', holders, permits, restMs, handedOff } = lock;
-  const { templates, before } = context;
-  const taken = holders.reduce((sum, holder) => sum + holder.permits, 0);
+  const { key, kind = 'lock', isKindUnknown, permits, restMs, restingPermits: resting, handedOff } = lock;
+  const { templates, reportOf, before } = context;
+  const holders = toHolders(lock, reportOf, before?.holders);
+  const taken = holders.reduce((sum, holder) => sum + holder.permits, resting ?? 0);
   const restsUntil = restMs === undefined ? undefined : ignoreJitter(Date.now() + restMs, before?.restsUntil);
   return {
     key,
     template: closestTemplate(key, templates, stripKeyValues(key)),
     kind,
-    holders: namedHolders(toHolders(lock, before?.holders)),
+    ...(isKindUnknown && { isKindUnknown }),
+    holders: namedHolders(holders),
     held: holders.length,
-    ...(kind === 'semaphore' && { permits: { taken, all: permits } }),
+    ...(holders[0]?.mode === 'read' && { readers: countReaders(holders) }),
+    ...(kind === 'semaphore' && !isKindUnknown && { permits: { taken, all: permits, ...(resting && { resting }) } }),
     ...describeWaits(lock, context),
     ...(restsUntil !== undefined && { restsUntil }),
     handedOff,
@@ -43,10 +46,23 @@ export function toLockRow(lock: LockDetails, context: RowContext): LockRow {
 }
 
 /** All holders, the oldest first. The store orders them by the end of their leases, which changes at each renewal. */
-export function toHolders({ holders }: LockDetails, before: readonly Holder[] = []): Holder[] {
+export function toHolders(
+  { holders }: LockDetails,
+  reportOf: RowContext['reportOf'],
+  before: readonly Holder[] = [],
+): Holder[] {
   const earlier = new Map(before.map((holder) => [holder.member, holder]));
   const oldestFirst = holders.toSorted((one, other) => one.token - other.token);
-  return oldestFirst.map((holder) => toHolder(holder, earlier.get(holder.member)));
+  return oldestFirst.map((holder) => {
+    const callers = reportOf(clientOf(holder.member))?.readers?.[holder.member];
+    return { ...toHolder(holder, earlier.get(holder.member)), ...(typeof callers === 'number' && { callers }) };
+  });
+}
+
+/** Only its own process knows how many readers a holder stands for. Without a report, it counts as one. */
+function countReaders(holders: readonly Holder[]): NonNullable<LockRow['readers']> {
+  const count = holders.reduce((sum, { callers = 1 }) => sum + callers, 0);
+  return { count, mayHaveMore: holders.some(({ callers }) => callers === undefined) };
 }
 
 /**

@@ -2,6 +2,7 @@ import type { LockClient } from '../../client/lock-client.js';
 import { toLockDetails, type LockDetails } from '../../client/inspecting/lock-details.js';
 import { describeFreeKey } from '../../store/lock-store.js';
 import type { LockEvent, LockRow, OpenLock } from '../frames.js';
+import type { Report } from '../reporting/messages.js';
 import { toHolders } from './lock-rows.js';
 import { toWaiters, type WaitsByProcess } from './waiters.js';
 
@@ -10,6 +11,7 @@ export interface OpenLocksDeps {
   readonly rowOf: (lock: LockDetails, before: LockRow | undefined) => LockRow;
   readonly eventsOf: (key: string) => readonly LockEvent[];
   readonly waitsOf: (key: string) => WaitsByProcess;
+  readonly reportOf: (process: string) => Report | undefined;
   /** Passes a read on to the list, so that both show the same. Returns the lock's row, if it's listed. */
   readonly updateList: (lock: LockDetails) => LockRow | undefined;
 }
@@ -63,7 +65,7 @@ export class OpenLocks {
   private toOpenLock(lock: LockDetails, before?: OpenLock, listed?: LockRow): OpenLock {
     return {
       ...(listed ?? this.deps.rowOf(lock, before)),
-      holders: toHolders(lock, [...(before?.holders ?? []), ...(listed?.holders ?? [])]),
+      holders: toHolders(lock, this.deps.reportOf, [...(before?.holders ?? []), ...(listed?.holders ?? [])]),
       waiters: toWaiters(lock, this.deps.waitsOf(lock.key)),
       events: [],
     };

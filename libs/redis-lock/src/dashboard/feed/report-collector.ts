@@ -1,10 +1,12 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { LockPeers, PeerSubscription } from '../../store/lock-store.js';
 import type { HotKeyRow, LockEvent } from '../frames.js';
 import {
   BROADCAST_CHANNEL,
+  KEEP_POINTS_MS,
+  LAST_REPORT_CHANNEL,
   MAX_KEYS,
   POINT_MS,
-  POINTS,
   parseMessage,
   type Point,
   type ReportRequest,
@@ -26,8 +28,8 @@ const REPORTS_PER_SECOND = 5;
 /** The shortest time without a report after which a process counts as gone, in ms. */
 const MIN_EXPIRY_MS = 3_000;
 
-/** How many points each request asks for again, in case a report was lost. */
-const OVERLAP_POINTS = 2;
+/** How far before a request the points of its reports may still be incomplete, in ms. A process's clock may be behind. */
+const OVERLAP_MS = 3 * POINT_MS;
 
 /** What one process has reported. */
 interface ProcessEntry {
@@ -35,12 +37,12 @@ interface ProcessEntry {
   at: number;
   /** By start time. */
   readonly points: Map<number, Point>;
+  /** Its points that began later may be missing or incomplete. */
+  readonly completeUntil: number;
 }
 
 /** Polls all processes over pub/sub for reports on their locks, and keeps the latest ones. */
 export class ReportCollector {
-  /** Grows when a process reports for the first time, which adds its earlier points. */
-  processesSeen = 0;
   /** Whether Redis refuses pub/sub, so that other processes can't report. */
   isPubSubRefused = false;
   /** The callers that wait for each key, by process; the keys with the most of them first. */
@@ -50,6 +52,7 @@ export class ReportCollector {
   private readonly otherCollectors = new Map<string, number>();
   /** The locks whose events are requested, with the time when each was last open. */
   private readonly recentKeys = new Map<string, number>();
+  private lastRequest = { at: 0, after: 0 };
   private subscription: PeerSubscription | undefined;
   private pollTimer: NodeJS.Timeout | undefined;
 
@@ -68,7 +71,7 @@ export class ReportCollector {
   start(): void {
     this.requestReports(0);
     this.isPubSubRefused = false;
-    this.subscription ??= this.peers?.listen([this.channel, BROADCAST_CHANNEL], {
+    this.subscription ??= this.peers?.listen([this.channel, BROADCAST_CHANNEL, LAST_REPORT_CHANNEL], {
       heard: (message) => this.onMessage(message),
       opened: () => this.requestReports(0),
       refused: () => (this.isPubSubRefused = true),
@@ -95,12 +98,23 @@ export class ReportCollector {
 
   /** The time between two requests. */
   private get pollMs(): number {
-    return Math.max(MIN_POLL_MS, (1_000 * this.byProcess.size * (1 + this.otherCollectors.size)) / REPORTS_PER_SECOND);
+    const processes = [...this.byProcess.values()].filter(({ report }) => !report.isLast).length;
+    return Math.max(MIN_POLL_MS, (1_000 * processes * (1 + this.otherCollectors.size)) / REPORTS_PER_SECOND);
   }
 
   /** After this long without a message, a process or collector counts as gone. */
   private get expiryMs(): number {
     return MIN_EXPIRY_MS + 2 * this.pollMs;
+  }
+
+  /** Up to when the points of all live processes are known. After an outage, that's its beginning. */
+  private get completeUntil(): number {
+    return Math.min(Date.now() - OVERLAP_MS, ...this.liveEntries.map(({ completeUntil }) => completeUntil));
+  }
+
+  private get liveEntries(): ProcessEntry[] {
+    const { expiryMs } = this;
+    return [...this.byProcess.values()].filter((entry) => isLive(entry, expiryMs));
   }
 
   /** Requests the events of a lock that has just been opened. A page that only reconnects causes no request. */
@@ -112,28 +126,29 @@ export class ReportCollector {
    * Requests a report from every process.
    * @param after includes only the points that began later, in ms since the epoch.
    */
-  private requestReports(after = Date.now() - this.pollMs - (OVERLAP_POINTS + 1) * POINT_MS): void {
+  private requestReports(after = this.completeUntil): void {
     const open = this.openKeys();
     for (const key of open) this.recentKeys.set(key, Date.now());
     for (const [key, at] of this.recentKeys) if (Date.now() - at > 2 * this.expiryMs) this.recentKeys.delete(key);
     const keys = [...new Set([...open, ...this.recentKeys.keys()])].slice(0, MAX_KEYS);
     const request: ReportRequest = { ask: this.channel, after, keys };
+    this.lastRequest = { at: Date.now(), after };
     if (this.reportLocally) this.addReport(this.reportLocally(request));
     this.peers?.say(BROADCAST_CHANNEL, JSON.stringify(request)).catch(() => undefined);
-    for (const [id, { at }] of this.byProcess) if (Date.now() - at > POINT_MS * POINTS) this.byProcess.delete(id);
+    for (const [id, { at }] of this.byProcess) if (Date.now() - at > KEEP_POINTS_MS) this.byProcess.delete(id);
     // Reports expire even if no other arrives.
     this.waits = groupWaitsByKey(this.reports);
   }
 
   /** The latest report of each live process. */
   get reports(): Report[] {
-    return [...this.byProcess.keys()].flatMap((id) => this.reportOf(id) ?? []);
+    return this.liveEntries.map(({ report }) => report);
   }
 
   /** The latest report of a process, if it's live. */
   reportOf(id: string): Report | undefined {
     const entry = this.byProcess.get(id);
-    return entry && Date.now() - entry.at < this.expiryMs ? entry.report : undefined;
+    return entry && isLive(entry, this.expiryMs) ? entry.report : undefined;
   }
 
   /** Every process's point that starts at this time, including processes that are gone. */
@@ -150,7 +165,12 @@ export class ReportCollector {
     const all = [...this.byProcess.values()].flatMap(({ report }) =>
       Object.hasOwn(report.events, key) ? (report.events[key] ?? []) : [],
     );
-    return all.sort((one, other) => one.at - other.at);
+    // Every process reports the end of a cooldown.
+    const isCopy = (event: LockEvent, index: number): boolean =>
+      event.what === 'forced' &&
+      event.token === undefined &&
+      all.findIndex((other) => isDeepStrictEqual(other, event)) < index;
+    return all.filter((event, index) => !isCopy(event, index)).sort((one, other) => one.at - other.at);
   }
 
   /** How many dashboard servers poll Redis, including this one. They share one load budget. */
@@ -170,13 +190,23 @@ export class ReportCollector {
 
   private addReport(report: Report): void {
     const entry = this.byProcess.get(report.id);
-    if (!entry) this.processesSeen++;
+    // With Redlock, an earlier report can arrive later, through another server.
+    if (entry?.report.isLast) return;
     const points = entry?.points ?? new Map<number, Point>();
     for (const point of report.points) points.set(point.at, point);
-    for (const at of points.keys()) if (at < Date.now() - POINT_MS * POINTS) points.delete(at);
-    this.byProcess.set(report.id, { report, at: Date.now(), points });
+    for (const at of points.keys()) if (at < Date.now() - KEEP_POINTS_MS) points.delete(at);
+    // If this process has missed requests, the last one may not have reached back far enough. The next one will.
+    const before = entry?.completeUntil ?? (Number(report.since) || 0) - POINT_MS;
+    const completeUntil = this.lastRequest.after <= Math.max(0, before) ? this.lastRequest.at - OVERLAP_MS : before;
+    // A last report answers no request, so it has no events.
+    const events = report.isLast && entry ? entry.report.events : report.events;
+    this.byProcess.set(report.id, { report: { ...report, events }, at: Date.now(), points, completeUntil });
     this.waits = groupWaitsByKey(this.reports);
   }
+}
+
+function isLive({ report, at }: ProcessEntry, expiryMs: number): boolean {
+  return !report.isLast && Date.now() - at < expiryMs;
 }
 
 function groupWaitsByKey(reports: readonly Report[]): Map<string, Map<string, Waits>> {

@@ -53,6 +53,11 @@ export class TaskPoller {
     return this.deps.control.keepsRecords && !this.hasRead;
   }
 
+  /** When the store was found not to have a task, in ms since the epoch; undefined if it has it, or may have. */
+  missingAt(key: string): number | undefined {
+    return this.rows.has(key) ? undefined : this.readAt.get(key);
+  }
+
   /** Reads what is due, if anything. Call it often while a page is open. Never rejects. */
   async refresh(): Promise<void> {
     const idleMs = time.now() - this.refreshedAt;

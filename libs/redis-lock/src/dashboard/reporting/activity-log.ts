@@ -1,4 +1,4 @@
-import { newTally, POINT_MS, POINTS, type Point, type Tally } from './messages.js';
+import { KEEP_POINTS_MS, newTally, POINT_MS, type Point, type Tally } from './messages.js';
 
 /** The most templates that a point counts separately. */
 const MAX_TEMPLATES = 50;
@@ -6,7 +6,7 @@ const MAX_TEMPLATES = 50;
 /** The label for all further templates. */
 const OTHERS = '(others)';
 
-/** Counts a process's lock activity in points of {@link POINT_MS}, and keeps the last {@link POINTS} of them. */
+/** Counts a process's lock activity in points of {@link POINT_MS}, and keeps them for {@link KEEP_POINTS_MS}. */
 export class ActivityLog {
   private points: { readonly at: number; readonly tallies: Map<string, Tally> }[] = [];
 
@@ -21,11 +21,10 @@ export class ActivityLog {
     return tally;
   }
 
-  /** The complete points that began after a time. */
+  /** The points that began after a time. */
   after(time: number): Point[] {
-    const lastComplete = Date.now() - POINT_MS;
     return this.points
-      .filter(({ at }) => at > time && at <= lastComplete)
+      .filter(({ at }) => at > time)
       .map(({ at, tallies }) => ({ at, tallies: Object.fromEntries(tallies) }));
   }
 
@@ -34,7 +33,7 @@ export class ActivityLog {
     const last = this.points.at(-1);
     if (last?.at === at) return last;
     const point = { at, tallies: new Map<string, Tally>() };
-    const oldest = at - POINTS * POINT_MS;
+    const oldest = at - KEEP_POINTS_MS;
     this.points = [...this.points.filter((each) => each.at > oldest && each.at < at), point];
     return point;
   }

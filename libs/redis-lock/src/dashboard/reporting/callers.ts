@@ -1,5 +1,5 @@
 import type { ObservedCaller } from '../../engine/observing/monitor.js';
-import { MAX_WAITS, type Callers, type Waits } from './messages.js';
+import { MAX_READERS, MAX_WAITS, type Callers, type Waits } from './messages.js';
 
 /** The keys that the callers of a process wait for, those with the most of them first. */
 export function toWaits(all: Iterable<ObservedCaller>): Waits[] {
@@ -10,6 +10,13 @@ export function toWaits(all: Iterable<ObservedCaller>): Waits[] {
     return { key, ...sumUp(callers), ...(!byPermits.has(undefined) && { shares }) };
   });
   return waits.sort((one, other) => other.callers - one.callers).slice(0, MAX_WAITS);
+}
+
+/** How many callers read under each member of a process. The members with the most of them are preferred. */
+export function toReaders(all: Iterable<ObservedCaller>): Record<string, number> {
+  const byMember = new Map<string, number>();
+  for (const { readsAs } of all) if (readsAs !== undefined) byMember.set(readsAs, (byMember.get(readsAs) ?? 0) + 1);
+  return Object.fromEntries([...byMember].sort(([, one], [, other]) => other - one).slice(0, MAX_READERS));
 }
 
 function sumUp(waiting: readonly ObservedCaller[]): Callers {

@@ -7,7 +7,7 @@ const CAPACITY = 20_000;
 const MAX_PER_KEY = 50;
 
 /** An event as it's stored in the ring buffer. */
-interface LoggedEvent extends Omit<LockEvent, 'host' | 'pid' | 'times'> {
+interface LoggedEvent extends Omit<LockEvent, 'host' | 'pid' | 'times'>, Partial<Pick<LockEvent, 'host' | 'pid'>> {
   readonly key: string;
 }
 
@@ -22,7 +22,12 @@ export class EventLog {
   constructor(private readonly where: Pick<LockEvent, 'host' | 'pid'>) {}
 
   add(key: string, what: LockEvent['what'], ms?: number, token?: number, detail?: string): void {
-    this.events[this.next] = { key, what, at: Date.now(), ms, token, detail };
+    this.push({ key, what, at: Date.now(), ms, token, detail });
+  }
+
+  /** Adds an event that may be another process's. */
+  push(event: LoggedEvent): void {
+    this.events[this.next] = event;
     this.next = (this.next + 1) % CAPACITY;
   }
 
@@ -43,7 +48,7 @@ export class EventLog {
     const last = events.at(-1);
     const isRepeated = last?.what === event.what && COLLAPSED.has(event.what);
     if (isRepeated) events.pop();
-    events.push({ ...event, ...this.where, times: isRepeated ? last.times + 1 : 1 });
+    events.push({ ...this.where, ...event, times: isRepeated ? last.times + 1 : 1 });
     if (events.length > MAX_PER_KEY) events.shift();
   }
 }

@@ -62,6 +62,8 @@ export interface ObservedCaller {
   readonly isCandidate?: boolean;
   /** How many permits it waits for; undefined for a plain lock. */
   readonly permits?: number | undefined;
+  /** The member under which it reads, with the readers that it has entered with; undefined unless it holds a read lock. */
+  readonly readsAs?: string | undefined;
 }
 
 /** Counts the lock activity of a client, and reports it to the telemetry. */
