@@ -52,7 +52,14 @@ export class VirtualServer extends RedisServer {
     if (!(name.toUpperCase() in this.data)) this.count(name);
     for (const log of this.logs)
       log.push({ at: this.machine.wallAt(now), source, command: [name, ...args.map((arg) => String(arg ?? ''))] });
-    return super.run(name, args, now, connection);
+    return name === 'SCAN' ? this.scan(args, now) : super.run(name, args, now, connection);
+  }
+
+  /** Finds all keys in one page, as Redis does if there are few. */
+  private scan([cursor, , pattern]: readonly Arg[], now: number): [cursor: string, keys: string[]] {
+    if (cursor !== '0') refuse('SCAN', cursor);
+    this.tick(now);
+    return ['0', matching(this.data.keys(), String(pattern))];
   }
 
   private count(command: string): void {
