@@ -146,7 +146,7 @@ describeWithRedis('The dashboard', () => {
       const other = rowOf(page, 'web-2 (pid 411)').filter({ hasText: 'order:7' });
       // Until the first scan ends, the counts are lower bounds.
       await other.filter({ hasNotText: '≥1' }).waitFor();
-      expect(await textOf(other)).toBe('web-2 (pid 411) not reporting 1 order:7 ≥0');
+      expect(await textOf(other)).toBe('web-2 (pid 411) unknown (not reporting) 1 order:7 ≥0');
       const here = rowOf(page, HERE).filter({ hasText: 'report' }).filter({ hasText: 'order:7' });
       expect(await textOf(here)).toMatch(/ for \d+s 1 report 1 order:7$/);
       expect(await textOf(here.getByRole('rowheader'))).toMatch(/\) ?\d+\.\d+\.\d+/);

@@ -37,7 +37,8 @@ export class RandomApp {
   /** Makes calls that end by themselves, and ticks the tasks. */
   async work(ms: number): Promise<void> {
     const { fixture } = this;
-    for (let [end, tickAt] = [fixture.now + ms, 0]; fixture.now < end; await fixture.sleep(this.random() * 400)) {
+    const end = fixture.now + ms;
+    for (let tickAt = 0; fixture.now < end; await fixture.sleep(this.random() * 400)) {
       const [keys, options] = this.request();
       const [wait, workMs] = [this.pick([0, 300, 5_000]), this.pick([0, 0, 20, 500, 4_000])];
       const client = this.pick(this.live);
@@ -72,7 +73,11 @@ export class RandomApp {
     for (let round = 0; round < 25; round++) {
       const [keys, { minHold, ...options }] = this.request();
       const client = this.pick(this.live);
-      const lasting = { ...options, wait: '1h', ...(minHold && { minHold: '1h', ttl: '1h' }) } as const;
+      const lasting: LockOptions = {
+        ...options,
+        wait: '1h',
+        ...(minHold ? ({ minHold: '1h', ttl: '1h' } as const) : {}),
+      };
       const use = async (lock: LockHandle): Promise<unknown> => minHold && lock.release();
       for (let n = options.mode === 'read' ? this.pick([1, 4, 10]) : 1; n > 0; n--)
         client.acquire(keys, lasting).then(use, () => undefined);

@@ -19,8 +19,7 @@ export function lockRow(row: LockRow, now: number): TemplateResult {
     <td role="cell">${leaseOf(row, now)}</td>
     <td role="cell" class="number wide">${row.holders[0]?.token}</td>
     <td role="cell" class="wide">
-      ${kindName(row)}
-      <span class="second">${share(row)}</span>
+      ${kindName(row)} ${row.isKindUnknown ? undefined : html`<span class="second">${share(row)}</span>`}
     </td>
   </tr>`;
 }

@@ -1,5 +1,5 @@
 import { html, type TemplateResult } from 'lit-html';
-import type { LockRow } from '../../src/dashboard/frames.js';
+import type { Holder, LockRow } from '../../src/dashboard/frames.js';
 import type { LockMember } from '../../src/shared/lock-members.js';
 import { endCooldown, release } from '../data/actions.js';
 import { untilNextCooldown, untilProcessReturns } from '../data/outdating.js';
@@ -13,7 +13,7 @@ import type { Ui } from './ui.js';
 /** The member that is to lose its lock or its place in the queue. */
 interface Target {
   readonly key: string;
-  readonly member: LockMember;
+  readonly member: LockMember & Pick<Holder, 'callers'>;
   readonly holds: boolean;
 }
 
@@ -33,7 +33,7 @@ export function confirmRelease({ key, member, holds }: Target, redraw: () => voi
   const details = ({ state, now }: Ui): TemplateResult => {
     // The callers that a waiter stands for come and go while the dialog is open.
     const { since } = state.open?.waiters.find((waiter) => waiter.member === member.member) ?? member;
-    const readers = state.open?.holders.find((holder) => holder.member === member.member)?.callers;
+    const { callers: readers } = state.open?.holders.find((holder) => holder.member === member.member) ?? member;
     const mayBeShared = holds && readers !== 1 && (member.mode === 'read' || state.open?.isKindUnknown);
     return html`<p>${(holds ? words.held : words.waited)(time(since), now - since)}</p>
       ${mayBeShared ? html`<p><strong>${words.ofReaders(readers)}</strong></p>` : undefined}`;

@@ -17,7 +17,9 @@ export function sendShareRenewal(
 ): Promise<RenewReply> {
   const send = (keys: readonly string[]): Promise<RenewReply> =>
     to.run(shareRenewScript, key, keys, args, undefined, asking);
-  return send(toScriptKeys(shareRenewScript.keys, lock)).catch((error: unknown) => {
+  const reply = send(toScriptKeys(shareRenewScript.keys, lock));
+  if (!to.isInCluster) return reply;
+  return reply.catch((error: unknown) => {
     if (!parseRedirection(error)) throw error;
     return send([lock]);
   });

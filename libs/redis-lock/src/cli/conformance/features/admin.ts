@@ -24,11 +24,11 @@ export const listing: Feature = {
       const token = await lock.acquireFree(holder);
       const [, , , , arrival] = await lock.queue(waiting, UNCOUNTED);
       const described = await lock.run('describe');
-      const [[found], , , , queued, waiter] = described as [[unknown[]], 0, 0, '', number, unknown];
+      const [[found], , , , queued, , waiter] = described as [[unknown[]], 0, 0, '', number, 0, unknown];
       assert.deepEqual(found.toSpliced(2, 1), [holder, token, 1], 'the wrong holder is reported');
       assert.deepEqual([queued, waiter], [1, [`${waiting}!`, arrival, '']], 'the wrong waiter is reported');
       const [again] = (await lock.run('describe-all')) as unknown[][];
-      assert.deepEqual(again?.slice(4), [queued, waiter], 'a batch lookup returns a different description');
+      assert.deepEqual(again?.slice(4), [queued, 0, waiter], 'a batch lookup returns a different description');
     },
 
     "a holder's trace context can be stored and read": async (lock) => {
