@@ -35,11 +35,11 @@ if left >= lease then
   lease = left
 end
 -- PEXPIRE goes first: a server that is out of memory lets a script continue once it has written.
-local longest = math.max(lease, redis.call('PTTL', KEYS[lock]))
-if redis.call('PEXPIRE', KEYS[lock], longest) == 0 then return -1 end
+local lasts = math.max(lease, redis.call('PTTL', KEYS[lock]))
+if redis.call('PEXPIRE', KEYS[lock], lasts) == 0 then return -1 end
 redis.call('ZADD', KEYS[lock], text(math.floor(now / 1000) + lease), name)
 if KEYS[members] and type(redis.pcall('HGET', KEYS[members], '${LIMIT_FIELD}')) == 'string' then
-  redis.call('PEXPIRE', KEYS[members], longest)
+  redis.call('PEXPIRE', KEYS[members], lasts)
 end
 return lease
 `,
