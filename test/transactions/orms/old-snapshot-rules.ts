@@ -70,23 +70,32 @@ export function describeOldSnapshots(orms: OrmFixture, { hasByHand = false } = {
       expect(await tables.numbers()).toEqual([1, 2]);
     });
 
-    test("a handed listener that passes on the client's last reply is stopped at the commit", async () => {
-      const { orm, service, events, addInvoice } = await node();
-      const setLevel = async (tx: unknown, level: string) =>
-        orm.raw?.(tx, `SET SESSION TRANSACTION ISOLATION LEVEL ${level}`);
-      await orm.transaction(async (tx) => [await setLevel(tx, 'READ COMMITTED'), await addInvoice(tx)]);
-      const heard = deferred<unknown>();
-      events.on('paid', (tx) => {
-        const work = async () => orm.addInvoice(tx, (await orm.countInvoices(tx)) + 1);
-        heard.resolve(service.locked(work, tx).catch(() => undefined));
-      });
-      const emitter = orm.transaction(async (tx) => [
-        await setLevel(tx, 'REPEATABLE READ'),
-        events.emit('paid', tx),
-        await heard.promise,
+    test("a handed listener goes by the client's last reply, and its transaction's own decides the commit", async () => {
+      const { orm, service, events } = await node();
+      const add = async (tx: unknown) => orm.addInvoice(tx, (await orm.countInvoices(tx)) + 1);
+      events.on('paid', ({ tx, heard }) =>
+        heard.resolve(service.locked(async () => add(tx), tx).catch(() => undefined)),
+      );
+      const outcomes: unknown[] = [];
+      for (const level of ['READ COMMITTED', 'REPEATABLE READ', 'READ COMMITTED', 'READ COMMITTED']) {
+        const heard = deferred<unknown>();
+        const emitter = orm.transaction(async (tx) => {
+          await orm.raw?.(tx, `SET SESSION TRANSACTION ISOLATION LEVEL ${level}`);
+          events.emit('paid', { tx, heard });
+          await heard.promise;
+          await orm.countInvoices(tx);
+        });
+        outcomes.push(
+          await emitter.then(
+            () => 'committed',
+            ({ reason }: { reason: string }) => reason,
+          ),
+        );
+      }
+      expect([outcomes, await tables.numbers()]).toEqual([
+        ['committed', 'staleRead', 'staleRead', 'committed'],
+        [1, 2],
       ]);
-      await expect(emitter).rejects.toMatchObject(STALE);
-      expect(await tables.numbers()).toEqual([1]);
     });
 
     test('READ COMMITTED lets a late lock see the previous update', async () => {

@@ -241,7 +241,8 @@ describeWithRedis('Other ORMs', () => {
 
         test('rejects under an idempotent call that awaits it, so that a retry does the work', async () => {
           const { orm, service } = await orms.node();
-          const failing = service.once(async () => inByHand(orm, async (tx) => twice(orm, tx)));
+          const handOn = async (tx: unknown) => service.locked(async () => twice(orm, tx), tx);
+          const failing = service.once(async () => inByHand(orm, handOn));
           await expect(failing).rejects.toMatchObject({ code: '23505' });
           await service.once(async () => inByHand(orm, async (tx) => orm.pay(tx, 'retry')));
           expect([await database.payments(), orms.warned()]).toEqual([['retry'], []]);
@@ -255,27 +256,20 @@ describeWithRedis('Other ORMs', () => {
           expect([await database.payments(), orms.warned()]).toEqual([[], []]);
         });
 
-        test('logs nothing if the error of executionPromise fails the work', async () => {
-          const { orm, service } = await orms.node();
-          const failing = service.once(async () => {
-            const tx = await orm.client.transaction();
-            void twice(orm, tx).then(tx.commit, tx.rollback);
-            await tx.executionPromise;
-          });
-          await expect(failing).rejects.toMatchObject({ code: '23505' });
-          expect(orms.warned()).toEqual([]);
-        });
-
-        test('resolves if only executionPromise is awaited, and the log says so', async () => {
+        test.each([
+          ['quietly if the work awaits executionPromise', true, []],
+          ['with a notice if the work awaits nothing', false, ['RECORDED_BEFORE_COMMIT']],
+        ])('resolves %s', async (_, isObserved, warnings) => {
           const { orm, service } = await orms.node();
           let floating: Promise<unknown> | undefined;
           await service.once(async () => {
             const tx = await orm.client.transaction();
-            floating = twice(orm, tx).then(tx.commit, tx.rollback);
-            await expect(tx.executionPromise).rejects.toMatchObject({ code: '23505' });
+            await twice(orm, tx);
+            floating = Promise.resolve().then(tx.commit, tx.rollback);
+            await (isObserved ? Promise.allSettled([tx.executionPromise]) : orm.countInvoices(orm.root));
           });
           await expect(floating).resolves.toBeUndefined();
-          expect(orms.warned()).toEqual(['RECORDED_BEFORE_COMMIT']);
+          expect([await database.payments(), orms.warned()]).toEqual([[], warnings]);
         });
       });
 
