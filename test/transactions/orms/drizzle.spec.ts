@@ -43,7 +43,7 @@ describeWithRedis('Drizzle', () => {
       const tx = { execute, commit() {}, rollback() {} };
       const { TiDBServerlessSession } = await import('drizzle-orm/tidb-serverless/session');
       const dialect = new MySqlDialect();
-      const session = new TiDBServerlessSession({ begin: async () => tx } as never, dialect, undefined, undefined);
+      const session = new TiDBServerlessSession({ begin: async () => tx }, dialect, undefined, undefined);
       const db = new MySqlDatabase(dialect, session as never, undefined, 'default');
       const late = db.transaction(async () => locks.run('invoice', () => 1), { isolationLevel: 'read committed' });
       await expect(late).rejects.toThrow(/with REPEATABLE READ.*and the driver mysql2/);

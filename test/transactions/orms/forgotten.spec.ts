@@ -142,7 +142,7 @@ describe('A transaction without a callback', () => {
     const { client, service, session } = begin();
     await service.importing(session);
     await pass(10 * MINUTE);
-    await using _ = await fixture.client({ store: fixture.store }).client.acquire('import');
+    await fixture.client({ store: fixture.store }).client.acquire('import');
     expect(await client.tryRun('import', () => 1)).toMatchObject({ ran: false });
     expect(fixture.warnings.join()).not.toContain('KEPT_BY_TRANSACTION');
   });

@@ -73,13 +73,13 @@ export function describeOldSnapshots(orms: OrmFixture, { hasByHand = false } = {
     test("a handed listener goes by the client's last reply, and its transaction's own decides the commit", async () => {
       const { orm, service, events } = await node();
       const add = async (tx: unknown) => orm.addInvoice(tx, (await orm.countInvoices(tx)) + 1);
-      events.on('paid', ({ tx, heard }) =>
+      events.on('paid', ({ tx, heard }: { tx: unknown; heard: { resolve(outcome: unknown): void } }) =>
         heard.resolve(service.locked(async () => add(tx), tx).catch(() => undefined)),
       );
       const outcomes: unknown[] = [];
       for (const level of ['READ COMMITTED', 'REPEATABLE READ', 'READ COMMITTED', 'READ COMMITTED']) {
         const heard = deferred<unknown>();
-        const emitter = orm.transaction(async (tx) => {
+        const emitter = orm.transaction(async (tx: unknown) => {
           await orm.raw?.(tx, `SET SESSION TRANSACTION ISOLATION LEVEL ${level}`);
           events.emit('paid', { tx, heard });
           await heard.promise;
