@@ -99,6 +99,31 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
     expect(await ask(to, 'PTTL', `${lock}:members`)).toBeGreaterThan(120_000);
   });
 
+  test("doesn't count a replica's reply from before a share's renewal was resent during a move", async () => {
+    const [slot, lock] = [fixture.slotOf('pool'), physicalKey(fixture.prefix, 'pool')];
+    const from = await fixture.cluster.masterOf(slot);
+    const masters = await Promise.all([0, 8_000, 16_000].map(async (any) => fixture.cluster.masterOf(any)));
+    const [to, replica] = [masters.find((node) => node !== from)!, await fixture.cluster.replicaOf(from)];
+    const store = new RedisLockStore({
+      connection: { cluster: fixture.cluster.seeds },
+      prefix: fixture.prefix,
+      commandTimeoutMs: 10_000,
+      warnings: { warn: () => {} },
+    });
+    fixture.closeLater(async () => store.close());
+    const lease = { key: 'pool', member: 'web#1', leaseMs: 60_000, share: { permits: 1, limit: 3 } };
+    const { token } = await store.acquire({ ...lease, withinMs: 10_000 });
+    const renew = async (timeoutMs: number) => store.renew([{ ...lease, token, replicas: { ack: 1, timeoutMs } }])[0];
+    await renew(20_000);
+    await fixture.cluster.beginMove(slot, to);
+    await ask(from, 'MIGRATE', '127.0.0.1', to.port, `${lock}:members`, 0, 10_000);
+    replica.pause();
+    const [outcome] = await Promise.allSettled([renew(100)]);
+    replica.resume();
+    await fixture.cluster.finishMove(slot, to);
+    expect(outcome).toMatchObject({ status: 'rejected', reason: { code: 'LOCK_UNAVAILABLE' } });
+  });
+
   test('serves the waiter and refuses no caller if a release deletes the keys during a move', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const slot = fixture.slotOf('order');

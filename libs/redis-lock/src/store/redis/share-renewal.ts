@@ -21,6 +21,8 @@ export function sendShareRenewal(
   if (!to.isInCluster) return reply;
   return reply.catch((error: unknown) => {
     if (!parseRedirection(error)) throw error;
+    // A WAIT that was sent with the first attempt doesn't cover this write.
+    to.onResend();
     return send([lock]);
   });
 }
