@@ -348,19 +348,40 @@ describe('a page', () => {
     expect(page.activity?.points[0]).toMatchObject({ at, total: { acquired: 1 } });
   });
 
-  test("drops a removed task although its process hasn't heard of that, until it runs again", async () => {
-    const client = silent();
-    jest.spyOn(new Reporter(client as never), 'taskRemoved').mockReturnValue();
-    const tick = client.guard('report', () => undefined, { every: 1_000 });
+  test('drops a removed task, until it runs again', async () => {
+    const tick = reporting().guard('report', () => undefined, { every: 1_000 });
     await tick();
     const page = await shown();
     expect(page.tasks.size).toBe(1);
-    await client.removeTask('report');
+    await silent().removeTask('report');
     await fixture.pass(5_000);
     expect(page.tasks.size).toBe(0);
     await tick();
     await fixture.pass(5_000);
     expect(page.tasks.get('scheduler:report')?.runs).toHaveLength(1);
+  });
+
+  test('keeps the failed run that a process reports, although the store has lost its record', async () => {
+    const tick = reporting().guard('report', () => Promise.reject(new Error('No paper')), { every: '1h' });
+    await Promise.allSettled([tick()]);
+    const page = await shown();
+    const client = silent();
+    // A removal that no process hears of looks like a loss of data.
+    jest.spyOn(fixture.store.peers, 'say').mockResolvedValueOnce(undefined);
+    await client.removeTask('report');
+    await fixture.pass(10_000);
+    expect(page.tasks.get('scheduler:report')?.runs).toMatchObject([{ failed: true }]);
+  });
+
+  test('keeps the rows of the processes that remain after most have closed', async () => {
+    const [staying, ...closing] = Array.from({ length: 52 }, reporting);
+    await staying?.acquire('report');
+    const page = await shown();
+    for (const client of closing) void client.close();
+    for (let second = 0; second < 30; second++) {
+      await fixture.pass(1_000);
+      expect(page.processes).toMatchObject([{ version: expect.any(String) }]);
+    }
   });
 
   test('learns that its lock has never been readable', async () => {

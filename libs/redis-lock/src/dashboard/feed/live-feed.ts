@@ -192,7 +192,7 @@ export class LiveFeed {
       points: activity.points,
       summary: { templates: activity.templates, hotKeys: collector.hotKeys },
       processes: toProcessRows(lockPoller.processes, reports),
-      tasks: mergeTaskRows(tasks.rows, reports, (key) => tasks.missingAt(key)),
+      tasks: mergeTaskRows(tasks.rows, reports, (key) => tasks.isMissing(key)),
       areTasksLoading: tasks.isLoading,
       status: { listing: lockPoller.listing, deaf: collector.isPubSubRefused, problems: this.problems() },
     };

@@ -55,6 +55,8 @@ export class ReportCollector {
   private lastRequest = { at: 0, after: 0 };
   private subscription: PeerSubscription | undefined;
   private pollTimer: NodeJS.Timeout | undefined;
+  /** The delay of that timer. If processes have closed since it was set, it's longer than {@link pollMs}. */
+  private delayMs = 0;
 
   /**
    * @param channel where the reports are sent.
@@ -90,10 +92,11 @@ export class ReportCollector {
   }
 
   private schedulePoll(): void {
+    this.delayMs = this.pollMs;
     this.pollTimer = setTimeout(() => {
       this.requestReports();
       this.schedulePoll();
-    }, this.pollMs);
+    }, this.delayMs);
   }
 
   /** The time between two requests. */
@@ -104,7 +107,7 @@ export class ReportCollector {
 
   /** After this long without a message, a process or collector counts as gone. */
   private get expiryMs(): number {
-    return MIN_EXPIRY_MS + 2 * this.pollMs;
+    return MIN_EXPIRY_MS + 2 * Math.max(this.pollMs, this.delayMs);
   }
 
   /** Up to when the points of all live processes are known. After an outage, that's its beginning. */

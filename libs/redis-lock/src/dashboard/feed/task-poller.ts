@@ -53,9 +53,9 @@ export class TaskPoller {
     return this.deps.control.keepsRecords && !this.hasRead;
   }
 
-  /** When the store was found not to have a task, in ms since the epoch; undefined if it has it, or may have. */
-  missingAt(key: string): number | undefined {
-    return this.rows.has(key) ? undefined : this.readAt.get(key);
+  /** Whether the store was found not to have a task. */
+  isMissing(key: string): boolean {
+    return !this.rows.has(key) && this.readAt.has(key);
   }
 
   /** Reads what is due, if anything. Call it often while a page is open. Never rejects. */

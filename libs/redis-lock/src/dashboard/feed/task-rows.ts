@@ -19,14 +19,15 @@ export function toTaskRow({ name, ...status }: TaskStatus): TaskRow {
 /**
  * Returns all tasks by key: the stored rows, merged with what processes report. Reports are newer than the rate-limited
  * reads, and are the only source on a store without records. A task that no process reports keeps its stored row.
- * @param missingAt when the store was found not to have a task. A process that hasn't heard of its removal still reports it.
+ * @param isMissing whether the store lacks a task. Its processes report a removed one without runs. One with runs is
+ * kept, since the store may have lost its data.
  */
 export function mergeTaskRows(
   stored: ReadonlyMap<string, TaskRow>,
   reports: readonly Report[],
-  missingAt: (key: string) => number | undefined = () => undefined,
+  isMissing: (key: string) => boolean = () => false,
 ): Map<string, TaskRow> {
-  const exists = ({ key, runs }: ReportedTask): boolean => (runs[0]?.at ?? 0) >= (missingAt(key) ?? 0);
+  const exists = ({ key, runs }: ReportedTask): boolean => runs.length > 0 || !isMissing(key);
   const byKey = new Map(stored);
   const reported = Map.groupBy(
     reports.flatMap(({ tasks }) => tasks.filter(exists)),
