@@ -248,6 +248,16 @@ describeWithRedis('Other ORMs', () => {
           expect([await database.payments(), orms.warned()]).toEqual([['retry'], []]);
         });
 
+        test('rejects too if the work has only hung a hook on executionPromise', async () => {
+          const { orm, service } = await orms.node();
+          const work = async (tx: { executionPromise: Promise<unknown> }) => {
+            tx.executionPromise = tx.executionPromise.catch(() => undefined);
+            await twice(orm, tx);
+          };
+          const failing = service.once(async () => inByHand(orm, async (tx) => work(tx as never)));
+          await expect(failing).rejects.toMatchObject({ code: '23505' });
+        });
+
         test('resolves where nothing is recorded, as it does without the library', async () => {
           const { orm, service } = await orms.node();
           const work = async () => inByHand(orm, async (tx) => twice(orm, tx));

@@ -19,15 +19,15 @@ export function toTaskRow({ name, ...status }: TaskStatus): TaskRow {
 /**
  * Returns all tasks by key: the stored rows, merged with what processes report. Reports are newer than the rate-limited
  * reads, and are the only source on a store without records. A task that no process reports keeps its stored row.
- * @param isMissing whether the store lacks a task. Its processes report a removed one without runs. One with runs is
- * kept, since the store may have lost its data.
+ * @param isMissing whether the store lacks a task. Its processes report a removed one as an empty row. Any other is
+ * kept, since the store may have lost or refused its record.
  */
 export function mergeTaskRows(
   stored: ReadonlyMap<string, TaskRow>,
   reports: readonly Report[],
   isMissing: (key: string) => boolean = () => false,
 ): Map<string, TaskRow> {
-  const exists = ({ key, runs }: ReportedTask): boolean => runs.length > 0 || !isMissing(key);
+  const exists = ({ key, runs, skipped }: ReportedTask): boolean => runs.length + skipped.length > 0 || !isMissing(key);
   const byKey = new Map(stored);
   const reported = Map.groupBy(
     reports.flatMap(({ tasks }) => tasks.filter(exists)),
