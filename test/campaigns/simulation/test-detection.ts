@@ -11,7 +11,7 @@ type Start =
 const LIMITS = ['--seeds', '5000', '--minutes', '8'];
 
 /** Tests that some seed makes a mutant break a rule, and that the real library passes that seed. */
-export function testDetection(title: string, patch: Patch, rule: RegExp, start: Start): void {
+export function testDetection(title: string, patch: Patch | Patch[], rule: RegExp, start: Start): void {
   const first = 'plan' in start ? start.plan.seed : start.seed;
   const play = async (seed: number, ...args: string[]): Promise<readonly string[] | undefined> => {
     const from =
