@@ -29,7 +29,9 @@ export class Terminal {
   static run(args: readonly string[], { columns = 100, env = {} }: { columns?: number; env?: NodeJS.ProcessEnv } = {}) {
     const program = [process.execPath, PROGRAM, ...args].map(quoted).join(' ');
     const command = `stty cols ${columns} rows 20; exec ${program}`;
-    return new Terminal(spawn('script', ['-qefc', command, '/dev/null'], { env: bareEnv({ TERM: 'xterm', ...env }) }));
+    // If `CI` is set, Node takes a terminal for one without colours.
+    const variables = bareEnv({ TERM: 'xterm', CI: undefined, ...env });
+    return new Terminal(spawn('script', ['-qefc', command, '/dev/null'], { env: variables }));
   }
 
   type(text: string): void {
