@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { Locked, LockLostError } from 'nestjs-redis-lock';
+import { Locked, LockLostError, LockService } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { hasOrms, imported } from '../../../testkit/orms/index.ts';
-import { NestFixture } from '../../nest/support/nest-fixture.js';
+import { NestFixture, shuttingDown } from '../../nest/support/nest-fixture.js';
 import { describeIf, describeWithPostgres, describeWithRedis } from '../../support/servers/redis.js';
 import { deferred } from '../../support/time/wait-for.js';
 import { DatabaseFixture } from '../support/database.js';
@@ -218,11 +218,13 @@ describeWithRedis('Other ORMs', () => {
         const order: string[] = [];
         const hook = { provide: 'hook', useValue: { beforeApplicationShutdown: () => order.push('hook') } };
         const { providers, imports } = orms.partsWith(orm);
-        const app = await fixture.module({ imports, providers: [...providers, hook] });
+        const lock = { shutdown: { drain: '50s' } } as const;
+        const app = await fixture.module({ imports, providers: [...providers, hook], lock });
         const called = deferred();
         const work = async (tx: unknown) => {
           await app.get(Service).locked(() => 1, tx);
           called.resolve();
+          await shuttingDown(app.get(LockService));
           await orm.pay(tx, 'late');
           order.push('work');
         };
