@@ -23,6 +23,20 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
     redis.disconnect();
   }
 
+  /** Returns a store, the master of a slot, and another master to move it to. */
+  async function beforeMove(slot: number) {
+    const from = await fixture.cluster.masterOf(slot);
+    const masters = await Promise.all([0, 8_000, 16_000].map(async (any) => fixture.cluster.masterOf(any)));
+    const store = new RedisLockStore({
+      connection: { cluster: fixture.cluster.seeds },
+      prefix: fixture.prefix,
+      commandTimeoutMs: 10_000,
+      warnings: { warn: () => {} },
+    });
+    fixture.closeLater(async () => store.close());
+    return { from, to: masters.find((node) => node !== from)!, store };
+  }
+
   /** Waits until the lease of a lock has been set anew. */
   async function renewed(lock: LockHandle): Promise<void> {
     let last = lock.remaining;
@@ -77,16 +91,7 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
     ['the lock, with replicas', '', { ack: 1, timeoutMs: 20_000 }],
   ])('renews a share while a move has taken only %s', async (name, part, replicas) => {
     const [slot, lock] = [fixture.slotOf(name), physicalKey(fixture.prefix, name)];
-    const from = await fixture.cluster.masterOf(slot);
-    const masters = await Promise.all([0, 8_000, 16_000].map(async (any) => fixture.cluster.masterOf(any)));
-    const to = masters.find((node) => node !== from)!;
-    const store = new RedisLockStore({
-      connection: { cluster: fixture.cluster.seeds },
-      prefix: fixture.prefix,
-      commandTimeoutMs: 10_000,
-      warnings: { warn: () => {} },
-    });
-    fixture.closeLater(async () => store.close());
+    const { from, to, store } = await beforeMove(slot);
     const lease = { key: name, member: 'web#1', leaseMs: 60_000, share: { permits: 1, limit: 3 } };
     const { token } = await store.acquire({ ...lease, withinMs: 10_000 });
     const renew = async (leaseMs: number) =>
@@ -101,16 +106,8 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
 
   test("doesn't count a replica's reply from before a share's renewal was resent during a move", async () => {
     const [slot, lock] = [fixture.slotOf('pool'), physicalKey(fixture.prefix, 'pool')];
-    const from = await fixture.cluster.masterOf(slot);
-    const masters = await Promise.all([0, 8_000, 16_000].map(async (any) => fixture.cluster.masterOf(any)));
-    const [to, replica] = [masters.find((node) => node !== from)!, await fixture.cluster.replicaOf(from)];
-    const store = new RedisLockStore({
-      connection: { cluster: fixture.cluster.seeds },
-      prefix: fixture.prefix,
-      commandTimeoutMs: 10_000,
-      warnings: { warn: () => {} },
-    });
-    fixture.closeLater(async () => store.close());
+    const { from, to, store } = await beforeMove(slot);
+    const replica = await fixture.cluster.replicaOf(from);
     const lease = { key: 'pool', member: 'web#1', leaseMs: 60_000, share: { permits: 1, limit: 3 } };
     const { token } = await store.acquire({ ...lease, withinMs: 10_000 });
     const renew = async (timeoutMs: number) => store.renew([{ ...lease, token, replicas: { ack: 1, timeoutMs } }])[0];
@@ -224,16 +221,7 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
 
   test.each(['MOVED', 'ASK'])('with replicas, follows %s to confirm a lock', async (kind) => {
     const [slot, lock] = [fixture.slotOf('order'), physicalKey(fixture.prefix, 'order')];
-    const from = await fixture.cluster.masterOf(slot);
-    const masters = await Promise.all([0, 8_000, 16_000].map(async (any) => fixture.cluster.masterOf(any)));
-    const to = masters.find((node) => node !== from)!;
-    const store = new RedisLockStore({
-      connection: { cluster: fixture.cluster.seeds },
-      prefix: fixture.prefix,
-      commandTimeoutMs: 10_000,
-      warnings: { warn: () => {} },
-    });
-    fixture.closeLater(async () => store.close());
+    const { from, to, store } = await beforeMove(slot);
     const lease = { key: 'order', member: 'web#1', leaseMs: 60_000 };
     const { token } = await store.acquire({ ...lease, withinMs: 10_000 });
     await fixture.cluster.beginMove(slot, to);
