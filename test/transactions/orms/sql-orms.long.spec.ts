@@ -260,6 +260,32 @@ describeWithRedis('Other ORMs', () => {
           await expect(failing).rejects.toMatchObject({ code: '23505' });
         });
 
+        test('leaves no rejection unhandled if executionPromise is replaced, and awaited after the commit', async () => {
+          const { orm, service } = await orms.node();
+          const tx = await orm.client.transaction();
+          tx.executionPromise = tx.executionPromise.then(() => 'mailed');
+          await service.locked(async () => twice(orm, tx), tx);
+          await tx.commit();
+          await expect(tx.executionPromise).rejects.toMatchObject({ code: '23505' });
+        });
+
+        test.each([
+          ['awaits the transaction after the commit', false],
+          ['has handed tx to a locked method too', true],
+        ])('leaves no rejection unhandled if an idempotent call %s', async (_, isHanded) => {
+          const { orm, service } = await orms.node();
+          const failing = service.once(async () => {
+            const begun = Promise.withResolvers<{ commit(): Promise<unknown> }>();
+            const done = orm.client.transaction((tx: never) => void begun.resolve(tx));
+            const tx = await begun.promise;
+            await (isHanded ? service.locked(async () => twice(orm, tx), tx) : twice(orm, tx));
+            await tx.commit();
+            await done;
+          });
+          await expect(failing).rejects.toMatchObject({ code: '23505' });
+          expect(await database.payments()).toEqual([]);
+        });
+
         test('resolves where nothing is recorded, as it does without the library', async () => {
           const { orm, service } = await orms.node();
           const work = async () => inByHand(orm, async (tx) => twice(orm, tx));
