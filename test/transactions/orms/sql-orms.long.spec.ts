@@ -260,14 +260,18 @@ describeWithRedis('Other ORMs', () => {
           await expect(failing).rejects.toMatchObject({ code: '23505' });
         });
 
-        test('leaves no rejection unhandled if executionPromise is replaced, and awaited after the commit', async () => {
-          const { orm, service } = await orms.node();
-          const tx = await orm.client.transaction();
-          tx.executionPromise = tx.executionPromise.then(() => 'mailed');
-          await service.locked(async () => twice(orm, tx), tx);
-          await tx.commit();
-          await expect(tx.executionPromise).rejects.toMatchObject({ code: '23505' });
-        });
+        test.each(['before', 'after'])(
+          'leaves no rejection unhandled if executionPromise is replaced %s commit()',
+          async (when) => {
+            const { orm, service } = await orms.node();
+            const tx = await orm.client.transaction();
+            await service.locked(async () => twice(orm, tx), tx);
+            const committing = when === 'after' ? tx.commit() : undefined;
+            tx.executionPromise = tx.executionPromise.then(() => 'mailed');
+            await (committing ?? tx.commit());
+            await expect(tx.executionPromise).rejects.toMatchObject({ code: '23505' });
+          },
+        );
 
         test.each([
           ['awaits the transaction after the commit', false],
