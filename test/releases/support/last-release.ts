@@ -5,8 +5,8 @@ import { describeIf } from '../../support/servers/redis.js';
 import { BuiltCommit } from './built-commit.js';
 import type { Checkout } from './checkout.js';
 
-/** 5.0.0, whose nodes run beside today's during a rolling update. */
-const LAST_RELEASE = new BuiltCommit('525c15487690af36fb9d99953eebfb19474e5422');
+/** 5.1.0, whose nodes run beside today's during a rolling update. */
+const LAST_RELEASE = new BuiltCommit('8b8387549892edf2ac0481ebb2bfcebaa5084e23');
 
 const BUILD_TIMEOUT_MS = 10 * 60_000;
 
