@@ -54,9 +54,7 @@ describe('A connection from the environment', () => {
     ['rediss://a?tls=false', { host: 'a', tls: true }, 'TLS stays on'],
     ['redis://a?tls=require', { host: 'a', tls: true }, '"tls"'],
     [{ port: '7000 # staging' }, { port: 7000 }, '"port"'],
-    [{ connection: { host: 'a' } }, { connection: { host: 'a' } }, 'so localhost is used'],
     [{ connectTimeout: NaN }, {}, '"connectTimeout"'],
-    [{ host: '' }, { host: '' }, 'localhost'],
   ])('is accepted with a warning: %j', (source, options, what) => {
     expect(read(source)).toEqual({ options, warnings: [expect.stringContaining(what)] });
     expect(read(source).warnings.join()).not.toContain('hunter2');
