@@ -134,7 +134,7 @@ const BEYOND_LIMITS: [
   ],
   [
     'blames a store that has recovered',
-    'if (!hasSeenHolder || unreachable) {',
+    'if (!queue.diagnosis.isBusyFor(request)) {',
     'if (true) {',
     /gets LockUnavailableError/,
     51,

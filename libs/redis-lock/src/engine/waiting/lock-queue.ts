@@ -51,6 +51,10 @@ export class LockQueue extends KeyQueue {
     return this.exclusive ? 0 : 1;
   }
 
+  isFullFor(): boolean {
+    return this.isHeld;
+  }
+
   shareOf(): undefined {
     return undefined;
   }

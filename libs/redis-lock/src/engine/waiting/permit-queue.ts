@@ -81,6 +81,11 @@ export class PermitQueue extends KeyQueue {
     return Math.max(1, Math.min(this.concurrency, Math.floor(share.limit / share.permits) - this.leases));
   }
 
+  isFullFor({ settings }: LockRequest): boolean {
+    const { permits, limit } = settings.share ?? this.wanted;
+    return (this.leases + 1) * permits > limit;
+  }
+
   shareOf(contender: Contender): Share {
     return dedicatedRequestOf(contender)?.settings.share ?? this.share;
   }

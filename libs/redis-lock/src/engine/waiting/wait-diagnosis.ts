@@ -15,6 +15,8 @@ export interface DiagnosedQueue {
   readonly oldest: Contender | undefined;
   readonly waiterCount: number;
   readonly contenderCount: number;
+  /** Whether the leases of this queue alone leave no room for a caller. */
+  isFullFor(request: LockRequest): boolean;
   contenderOf(request?: LockRequest): Contender | undefined;
 }
 
@@ -48,6 +50,15 @@ export class WaitDiagnosis {
   holderFor(request?: LockRequest): LockHolder | undefined {
     const { exclusive, newest } = this.queue;
     return exclusive?.holder ?? this.queue.contenderOf(request)?.heldReply ?? newest?.holder;
+  }
+
+  /** Whether the store has shown that there is no room for a caller, and hasn't seemed unreachable since. */
+  isBusyFor(request: LockRequest): boolean {
+    if (this.unreachableFor(request)) return false;
+    if (this.queue.isFullFor(request) || this.queue.contenderOf(request)?.heldReply) return true;
+    // A caller that had to wait may time out between two holders. The caller of a plain lock also has to wait behind an
+    // attempt that has no reply, so it needs an earlier holder.
+    return request.waitsFor !== undefined && (request.settings.share ?? this.queue.newest) !== undefined;
   }
 
   /** Returns the cause of a caller's timeout if that holder has stopped renewing its lease. */
