@@ -61,7 +61,7 @@ export async function untilAwaitedBy(holder: LockScope, request: LockRequest, sl
   const { waiting } = inherited;
   const ahead = waiting.size;
   const createTimeoutError = (waitedMs: number): LockError => {
-    const cause = { text: logRemedy(holder, request), isCertain: true };
+    const cause = { text: logRemedy(holder, request), isCertain: true, isLogged: true };
     return lockTimeoutError(request, [], waitedMs, hold.lease.holder, waiting.size, cause);
   };
   let timer: NodeJS.Timeout | undefined;

@@ -16,7 +16,7 @@ import { HolderTraces, type TracedLease } from './holder-trace.js';
 import { LockCounts, type Counts } from './lock-counts.js';
 import { logLongHold } from './long-holds.js';
 import { AcquireReport, callSafely, type HoldReport, type ReportDeps } from './reports.js';
-import { logSlowWait } from './slow-waits.js';
+import { SlowWaits, type Waiter } from './slow-waits.js';
 import type { LockStore } from '../../store/lock-store.js';
 import type { Deadlines } from '../../shared/deadlines.js';
 import { hideContents } from '../../shared/hidden-field.js';
@@ -44,11 +44,7 @@ interface MonitorDeps {
 }
 
 /** A request for a new lock, as opposed to a re-entry. */
-export interface ObservedRequest {
-  readonly key: KeyName;
-  readonly settings: LockSettings;
-  /** Who held the lock when the caller began to wait. Undefined if the caller didn't have to wait. */
-  readonly waitsFor?: { readonly holder: string | undefined } | undefined;
+export interface ObservedRequest extends Waiter {
   readonly report?: AcquireReport | undefined;
 }
 
@@ -71,8 +67,7 @@ export class Monitor {
   readonly counts = new LockCounts();
   private readonly listeners: TelemetryListeners;
   private readonly deps: ReportDeps;
-  private readonly slowWaitMs: number;
-  private readonly slowWaits: ThrottledLog;
+  private readonly slowWaits: SlowWaits;
   private readonly longHolds: ThrottledLog;
 
   constructor({ name, telemetry }: Observers, { store, deadlines, settings, warnings, client }: MonitorDeps) {
@@ -88,8 +83,7 @@ export class Monitor {
     this.deps = { traces: new HolderTraces(store, deadlines), onError };
     // With telemetry, every handle leads to it.
     hideContents(this.deps.traces);
-    this.slowWaitMs = settings.slowWaitMs;
-    this.slowWaits = new ThrottledLog(warnings, 'SLOW_WAIT');
+    this.slowWaits = new SlowWaits(warnings, settings.slowWaitMs);
     this.longHolds = new ThrottledLog(warnings, 'LONG_HOLD');
     const observing: unknown = store.observe?.({
       get isWanted() {
@@ -122,10 +116,9 @@ export class Monitor {
     const { path, waitedMs } = details;
     this.counts.recordAcquisition(request.key, applies('standsBy', request.settings) ? 0 : waitedMs);
     if (path !== 'immediate') {
-      const template = labelOf(request.key);
-      const counts = this.counts.of(template);
+      const counts = this.counts.of(labelOf(request.key));
       if (path === 'handed_over') counts.handOvers++;
-      if (request.waitsFor) this.countContention(request, template, counts, waitedMs, 'acquired');
+      if (request.waitsFor) this.countContention(request, counts, waitedMs);
     }
     return request.report?.onAcquired(details, lease);
   }
@@ -135,12 +128,11 @@ export class Monitor {
     report?.onRefused(error, waitedMs, settings.optional === true);
     const { code } = error;
     if (code !== 'LOCK_TIMEOUT' && code !== 'LOCK_BUSY') return;
-    const template = labelOf(key);
-    const counts = this.counts.of(template);
+    const counts = this.counts.of(labelOf(key));
     if (code === 'LOCK_BUSY') counts.busy++;
     else counts.timeouts++;
     counts.recordWait(waitedMs);
-    this.countContention(request, template, counts, waitedMs, code);
+    this.countContention(request, counts, waitedMs, error);
   }
 
   /** A call has joined the run of another call. */
@@ -181,17 +173,10 @@ export class Monitor {
   }
 
   /** Counts a caller that found the lock taken, and logs a slow wait. */
-  private countContention(
-    { key, settings, waitsFor }: ObservedRequest,
-    template: string,
-    counts: Counts,
-    waitedMs: number,
-    outcome: string,
-  ): void {
+  private countContention(request: ObservedRequest, counts: Counts, waitedMs: number, error?: LockError): void {
     counts.contentions++;
-    if (!applies('standsBy', settings)) this.counts.recordKeyWait(key.text, waitedMs);
-    if (!applies('logsSlowWait', settings) || settings.expectsToWait || waitedMs < this.slowWaitMs) return;
-    logSlowWait(this.slowWaits, { key: key.text, template, waitedMs, outcome, holder: waitsFor?.holder });
+    if (!applies('standsBy', request.settings)) this.counts.recordKeyWait(request.key.text, waitedMs);
+    this.slowWaits.onWaited(request, waitedMs, error);
   }
 }
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import type { LockClient } from 'nestjs-redis-lock/core';
 import { MemoryFixture } from '../../../../../test/support/fixtures/memory-fixture.js';
 
 describe('Locks that are slow to acquire', () => {
@@ -34,5 +35,44 @@ describe('Locks that are slow to acquire', () => {
     await fixture.pass(3_000);
     const slow = fixture.warnings.filter((warning) => warning.includes('is slow'));
     expect(slow).toEqual([expect.stringMatching(/waited 60\d ms for "a", .* \(acquired\)/)]);
+  });
+});
+
+describe('A timeout whose error names a likely cause', () => {
+  const fixture = MemoryFixture.use();
+  const CAUSE = /^\[SLOW_WAIT\] Lock "order:<>": a call timed out\. .* while holding "cart"\. Take both at once/;
+
+  /** Lets a caller time out while it holds another lock, which suggests a deadlock. */
+  async function timeOutInside(client: LockClient, wait: number, method: 'run' | 'tryRun' | 'idempotent' = 'run') {
+    const outer = client.run('cart', async () => client[method]('order:7', () => 1, { wait }));
+    await Promise.all([outer.catch(() => undefined), fixture.pass(wait + 300)]);
+  }
+
+  test('is logged with that cause once a minute, although an ordinary slow wait has just been logged', async () => {
+    await fixture.heldElsewhere('order:7');
+    const { client } = fixture.client();
+    fixture.queue(client, 'order:7', [{ wait: '2s' }]);
+    await fixture.pass(2_001);
+    await timeOutInside(client, 2_000);
+    await timeOutInside(client, 2_000);
+    expect(fixture.warnings).toEqual([expect.stringContaining('is slow'), expect.stringMatching(CAUSE)]);
+  });
+
+  test.each(['run', 'idempotent'] as const)('of %s is logged once if it comes before "slowWait"', async (method) => {
+    await fixture.heldElsewhere('order:7');
+    const { client } = fixture.client({ store: fixture.store });
+    await timeOutInside(client, 300, method);
+    await fixture.pass(60_000);
+    await timeOutInside(client, 300, method);
+    expect(fixture.warnings.filter((line) => line.startsWith('[SLOW_WAIT]'))).toEqual([
+      expect.stringMatching(/a call timed out\. .* while holding "cart"/),
+    ]);
+  });
+
+  test('is not logged with slowWait: Infinity, or for a brief try that may be skipped', async () => {
+    await fixture.heldElsewhere('order:7');
+    await timeOutInside(fixture.client({ slowWait: Infinity }).client, 2_000);
+    await timeOutInside(fixture.client().client, 300, 'tryRun');
+    expect(fixture.warnings).toEqual([]);
   });
 });

@@ -1,23 +1,47 @@
-import type { ThrottledLog } from './throttled-log.js';
+import { LockTimeoutError, type LockError } from '../../shared/lock.errors.js';
+import type { Warnings } from '../../shared/warnings.js';
+import { labelOf, type KeyName } from '../model/key-name.js';
+import { applies } from '../model/purposes.js';
+import type { LockSettings } from '../model/settings.js';
+import { ThrottledLog } from './throttled-log.js';
 
 /** A caller that has waited for a lock. */
-export interface SlowWait {
-  readonly key: string;
-  readonly template: string;
-  readonly waitedMs: number;
-  /** `acquired`, or the code of the error. */
-  readonly outcome: string;
-  /** The member that had the lock when the wait began. */
-  readonly holder: string | undefined;
+export interface Waiter {
+  readonly key: KeyName;
+  readonly settings: LockSettings;
+  /** Who held the lock when the caller began to wait. Undefined if the caller didn't have to wait. */
+  readonly waitsFor?: { readonly holder: string | undefined } | undefined;
 }
 
-/** Logs a lock that took long to acquire. */
-export function logSlowWait(throttled: ThrottledLog, { key, template, waitedMs, outcome, holder }: SlowWait): void {
-  const behind = holder === undefined ? '' : `, behind ${holder}`;
-  throttled.log(
-    template,
-    (more) =>
-      `Lock "${template}" is slow: a caller waited ${Math.round(waitedMs)} ms for "${key}"${behind} (${outcome}).` +
-      `${more} Shorten the work under it, make the key narrower, or raise "slowWait".`,
-  );
+/** Logs the locks that took long to acquire, and the causes of timeouts. */
+export class SlowWaits {
+  private readonly throttled: ThrottledLog;
+
+  constructor(
+    private readonly warnings: Warnings,
+    private readonly slowWaitMs: number,
+  ) {
+    this.throttled = new ThrottledLog(warnings, 'SLOW_WAIT');
+  }
+
+  /** A caller that found the lock taken has acquired it, or has got this error. */
+  onWaited({ key, settings, waitsFor }: Waiter, waitedMs: number, error?: LockError): void {
+    const isSlow = waitedMs >= this.slowWaitMs && applies('logsSlowWait', settings) && !settings.expectsToWait;
+    // Over HTTP, a timeout is only a 429, so nobody would see the cause that its error names.
+    if (error instanceof LockTimeoutError && (error.likelyCause ?? error.holding.length > 0)) {
+      const line = `Lock "${labelOf(key)}": a call timed out. ${error.details}`;
+      // It has a turn of its own, or the lines of ordinary waits could keep it out of the log.
+      if (isSlow) this.throttled.log(`timeout of ${labelOf(key)}`, (more) => line + more);
+      else if (this.slowWaitMs < Infinity && !settings.optional && !error.likelyCause?.isLogged)
+        this.warnings.warn('SLOW_WAIT', line, { once: labelOf(key) });
+    } else if (isSlow) {
+      const behind = waitsFor?.holder === undefined ? '' : `, behind ${waitsFor.holder}`;
+      this.throttled.log(
+        labelOf(key),
+        (more) =>
+          `Lock "${labelOf(key)}" is slow: a caller waited ${Math.round(waitedMs)} ms for "${key.text}"${behind} ` +
+          `(${error?.code ?? 'acquired'}).${more} Shorten the work under it, make the key narrower, or raise "slowWait".`,
+      );
+    }
+  }
 }

@@ -55,7 +55,7 @@ export class PoolWaiters {
         `Transactions that wait for a lock hold ${size} of the ${database?.poolSize} connections of the database pool, ` +
         `so other queries in this process can stall, also those of a holder. ${LOCK_FIRST}`;
       warn(text);
-      return { text, isCertain: isHeldHere };
+      return { text, isCertain: isHeldHere, isLogged: true };
     }
     const onKey = this.byKey.get(key.text);
     if (!onKey) return undefined;
@@ -70,7 +70,7 @@ export class PoolWaiters {
     }
     const who = onKey.size === 1 ? '1 waiter is inside a transaction' : `${onKey.size} waiters are inside transactions`;
     const text = `${who}, holding database connections or rows that the holder may need. ${LOCK_FIRST}`;
-    return { text, isCertain: false };
+    return { text, isCertain: false, isLogged: count > 1 };
   }
 
   /** Counts the waiting transactions of one ORM. A caller that is inside several counts for the innermost only. */
