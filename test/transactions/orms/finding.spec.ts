@@ -119,6 +119,23 @@ describeWithRedis("An ORM's client", () => {
     expect([await service.locked(() => 1, tx), await service.locked(() => 2, { invalidated: false })]).toEqual([1, 2]);
   });
 
+  test('of Mongoose 6 may end a session with a callback, and then returns no promise', async () => {
+    class Session {
+      withTransaction(): void {}
+      advanceClusterTime(): void {}
+      startTransaction(): void {}
+      async commitTransaction(): Promise<void> {}
+      async abortTransaction(): Promise<void> {}
+      endSession(callback: () => void): void {
+        setImmediate(callback);
+      }
+    }
+    const session = watchTransactions(new Session());
+    session.startTransaction();
+    await session.commitTransaction();
+    await expect(new Promise<void>((resolve) => session.endSession(resolve))).resolves.toBeUndefined();
+  });
+
   test('with a synchronous driver returns at once, and commits nothing under a lost lock', async () => {
     const client = newClient();
     const locks = (await fixture.module({ providers: [{ provide: 'DATABASE', useValue: client }] })).get(LockService);
