@@ -63,6 +63,26 @@ describeWithRedis("MikroORM's identity map", () => {
         expect(await run(program)).toEqual([7]);
       });
 
+      test.each<[string, string[]]>([
+        ['before', ['STALE_ENTITY']],
+        ['after', []],
+      ])('compares an entity from %s the first lock that a transaction keeps with that lock', async (when, logged) => {
+        const program: Program = async ({ locks }, em) =>
+          em.transactional(
+            async (tx: Manager) => {
+              const load = async () => find(tx, { refresh: true });
+              // The inner lock ends first, so the transaction keeps it before the older one.
+              await locks.run('first', async () => {
+                if (when === 'after') await load();
+                await locks.run('inner', () => 1);
+              });
+              await locks.run('last', async () => find(tx));
+            },
+            { isolationLevel: 'read committed' },
+          );
+        expect(await run(program)).toEqual([5, ...logged]);
+      });
+
       test("logs nothing for an entity that was loaded after acquire(), outside the handle's run()", async () => {
         const program: Program = async ({ locks }, em) => {
           const lock = await locks.acquire('invoice');
