@@ -149,7 +149,10 @@ describeWithRedis('Warnings in a Nest application', () => {
     @Module({ imports: [fixture.lockModule(lock)] })
     class Feature {}
     const imports = [fixture.lockModule(lock), Feature];
-    expect(await failedStartup({ imports })).toMatchObject({ warning: 'DUPLICATE_MODULE' });
+    expect(await failedStartup({ imports })).toMatchObject({
+      warning: 'DUPLICATE_MODULE',
+      message: expect.stringContaining('A "name" helps only if an import is for another Redis'),
+    });
   });
 
   test.each(['before', 'after'])('an instance that fails to start closes one imported %s it', async (order) => {
