@@ -28,6 +28,10 @@ describe('A connection that was meant to have an address', () => {
     [{ cluster: [{ host: unset, port }] }, '"host" is empty'],
     [{ cluster: [{ url }] }, 'no address from "url"'],
     [{ cluster: ['redis:///0'] }, "the URL's host is empty"],
+    [{ hostname: host, port }, 'no address from "hostname"'],
+    [{ host: '', hostname: host }, '"host" is empty'],
+    [{ uri: url }, 'no address from "uri"'],
+    [{ socket: { host } }, 'no address from "socket"'],
     [{ nodes: [url] }, 'no address from "nodes"'],
     [{ connectionString: url, ttl: 5 }, 'no address from "connectionString"'],
     [{ server: host, port, store: 'redis' }, 'no address from "server"'],
@@ -66,6 +70,8 @@ describe('A connection that has the address it was meant to have', () => {
     {},
     { port, password: unset },
     { host: 'localhost', url: unset, nodes: [url] },
+    { host: 'localhost', url: '', sentinels: '' },
+    { port, cluster: false },
     { path: '/run/redis.sock', host: unset },
     { sentinels: [{ port }], name: 'm', host: '' },
     { cluster: [{ port }, port] },
@@ -75,8 +81,20 @@ describe('A connection that has the address it was meant to have', () => {
     expect(start({ connection })).toEqual([]);
   });
 
+  test('may be a class that derives a URL from its host', () => {
+    class Settings {
+      host = host;
+      port = String(port);
+      get url(): string {
+        return url;
+      }
+    }
+    expect(start({ connection: new Settings() })).toEqual([]);
+  });
+
   test.each<unknown>([
     { port, ttl: 5 },
+    { port, database: '2', db: 0 },
     { port, store: 'redis' },
     { sentinels: [{ host }, { host: unset }], name: 'm' },
     { cluster: [{ host: unset }, `${host}:${port}`] },

@@ -1,6 +1,7 @@
 // ioredis connects to localhost if it finds no address. If each machine has a Redis of its own, each node then locks
 // alone. Nodes may be running like that already, so each message first says how to keep the locks where they are.
 import type { RedisOptions } from 'ioredis';
+import { flagFromText, numberFromText } from '../../../shared/env-values.js';
 import { isObject } from '../../../shared/type-guards.js';
 
 /**
@@ -9,11 +10,8 @@ import { isObject } from '../../../shared/type-guards.js';
  */
 export type Warn = (what: string, isFault?: boolean) => void;
 
-/** What other clients call the address. */
-export const FOREIGN_ADDRESSES = ['hostname', 'uri', 'socket'];
-
 /** If one of these is written and none has a value, an environment variable is missing. */
-const ADDRESSES = ['host', 'url', 'cluster', 'sentinels', 'path', ...FOREIGN_ADDRESSES];
+const ADDRESSES = ['host', 'url', 'cluster', 'sentinels', 'path', 'hostname', 'uri', 'socket'];
 
 /** The options of caches and of Nest's transport that hold no address. Beside a `port`, they're shared on purpose. */
 const SHARED_OPTIONS = ['store', 'namespace', 'serializer', 'deserializer'];
@@ -32,16 +30,19 @@ export function localhostMessage(
 
 /** Warns if options without an address show that one was meant. `known` has the names of ioredis's options. */
 export function warnOfMissingAddress(options: RedisOptions, known: readonly string[], warn: Warn): void {
-  const unset = ADDRESSES.find((name) => name in options && !Reflect.get(options, name));
+  const unset = ADDRESSES.find((name) => name in options && (Reflect.get(options, name) ?? '') === '');
   if (unset) return warn(localhostMessage(`"${unset}" is empty`), true);
   const unknown = Object.entries(options).filter(([name, value]) => value && !known.includes(name));
-  // A number or a flag can't be the address, and may belong to another client that shares the options.
   const suspect = unknown.find(
-    ([name, value]) =>
-      (typeof value === 'string' || isObject(value)) && !(options.port && SHARED_OPTIONS.includes(name)),
+    ([name, value]) => mayHoldAddress(value) && !(options.port && SHARED_OPTIONS.includes(name)),
   );
   const [ignored] = suspect ?? unknown[0] ?? [];
   if (ignored) warn(localhostMessage(`"host" is missing, and ioredis reads no address from "${ignored}"`), !!suspect);
+}
+
+/** A number or a flag, also as a string, can't be the address. It may belong to another client that shares the options. */
+function mayHoldAddress(value: unknown): boolean {
+  return isObject(value) || typeof flagFromText(numberFromText(value)) === 'string';
 }
 
 /** One seed with an address finds the other Sentinels or Cluster nodes, so an unset seed beside it is only doubtful. */
