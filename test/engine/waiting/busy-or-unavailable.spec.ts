@@ -124,6 +124,20 @@ describe('A caller whose process stalls', () => {
   });
 });
 
+describe('On a healthy Redis, a backlog of callers', () => {
+  const fixture = VirtualFixture.use();
+
+  test.each<LockOptions>([{ mode: 'read' }, { permits: 20 }])(
+    'with %j times out, although there is room',
+    async (options) => {
+      const client = await connectedClient(fixture);
+      fixture.latency = 10;
+      const call = async () => codeOf(client.run('a', () => undefined, { ...options, renew: false, wait: 100 }));
+      expect(new Set(await Promise.all(Array.from({ length: 300 }, call)))).toEqual(new Set(['ran', 'LOCK_TIMEOUT']));
+    },
+  );
+});
+
 describe('At the start of an outage,', () => {
   const fixture = VirtualFixture.use();
 
@@ -162,6 +176,19 @@ describe('At the start of an outage,', () => {
     expect(result).toBe('LOCK_UNAVAILABLE');
     expectBetween(ms, expected, expected + 5);
   });
+
+  test.each<LockKeys[]>([['a'], [['a', 'b']]])(
+    'a stall gives %j no extra time once Redis has refused a command',
+    async (keys) => {
+      const client = await connectedClient(fixture);
+      for (const server of fixture.servers) server.refusal = 'OOM';
+      const waiting = timed(async () => codeOf(client.acquire(keys, { wait: 300 })));
+      await fixture.sleep(200);
+      await fixture.block(client, 300);
+      const { result, ms } = await waiting;
+      expect([result, Math.round(ms / 10)]).toEqual(['LOCK_UNAVAILABLE', 50]);
+    },
+  );
 
   test('a caller that stalls again and again gets extra time only twice', async () => {
     const client = await connectedClient(fixture);

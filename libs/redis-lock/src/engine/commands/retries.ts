@@ -81,6 +81,11 @@ export function isRetryable(error: unknown): error is LockUnavailableError {
   return error instanceof LockUnavailableError && error.retryable && (error.recovering || !lacksReplicas(error));
 }
 
+/** Whether Redis was disconnected or has refused a command, which no stall of this process explains. */
+export function isCertainFailure(error: unknown): boolean {
+  return error instanceof LockUnavailableError && !error.mayHaveRun && !error.late && !error.premature;
+}
+
 /** Sends a command that is safe to repeat, and retries it after a broken connection or a short outage. */
 export function withRetries<T>(
   commandTimeoutMs: number,

@@ -51,7 +51,7 @@ export class LockQueue extends KeyQueue {
     return this.exclusive ? 0 : 1;
   }
 
-  isFullFor(): boolean {
+  keepsWaiting(): boolean {
     return this.isHeld;
   }
 

@@ -81,9 +81,9 @@ export class PermitQueue extends KeyQueue {
     return Math.max(1, Math.min(this.concurrency, Math.floor(share.limit / share.permits) - this.leases));
   }
 
-  isFullFor({ settings }: LockRequest): boolean {
+  keepsWaiting({ settings, started }: LockRequest): boolean {
     const { permits, limit } = settings.share ?? this.wanted;
-    return (this.leases + 1) * permits > limit;
+    return (this.leases + 1) * permits > limit || (this.lastLease?.acquiredAt.monotonic ?? 0) > started.monotonic;
   }
 
   shareOf(contender: Contender): Share {

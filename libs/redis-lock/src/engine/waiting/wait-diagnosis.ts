@@ -15,8 +15,8 @@ export interface DiagnosedQueue {
   readonly oldest: Contender | undefined;
   readonly waiterCount: number;
   readonly contenderCount: number;
-  /** Whether the leases of this queue alone leave no room for a caller. */
-  isFullFor(request: LockRequest): boolean;
+  /** Whether this queue's own leases explain a caller's wait: they leave no room, or went to callers ahead of it. */
+  keepsWaiting(request: LockRequest): boolean;
   contenderOf(request?: LockRequest): Contender | undefined;
 }
 
@@ -55,7 +55,7 @@ export class WaitDiagnosis {
   /** Whether the store has shown that there is no room for a caller, and hasn't seemed unreachable since. */
   isBusyFor(request: LockRequest): boolean {
     if (this.unreachableFor(request)) return false;
-    if (this.queue.isFullFor(request) || this.queue.contenderOf(request)?.heldReply) return true;
+    if (this.queue.keepsWaiting(request) || this.queue.contenderOf(request)?.heldReply) return true;
     // A caller that had to wait may time out between two holders. The caller of a plain lock also has to wait behind an
     // attempt that has no reply, so it needs an earlier holder.
     return request.waitsFor !== undefined && (request.settings.share ?? this.queue.newest) !== undefined;
