@@ -40,12 +40,21 @@ describe('Locks that are slow to acquire', () => {
 
 describe('A timeout whose error names a likely cause', () => {
   const fixture = MemoryFixture.use();
-  const CAUSE = /^\[SLOW_WAIT\] Lock "order:<>": a call timed out\. .* while holding "cart"\. Take both at once/;
+  const slowWaits = (): string[] => fixture.warnings.filter((line) => line.startsWith('[SLOW_WAIT]'));
 
   /** Lets a caller time out while it holds another lock, which suggests a deadlock. */
-  async function timeOutInside(client: LockClient, wait: number, method: 'run' | 'tryRun' | 'idempotent' = 'run') {
-    const outer = client.run('cart', async () => client[method]('order:7', () => 1, { wait }));
+  async function timeOutInside(client: LockClient, wait: number): Promise<void> {
+    const outer = client.run('cart', async () => client.run('order:7', () => 1, { wait }));
     await Promise.all([outer.catch(() => undefined), fixture.pass(wait + 300)]);
+  }
+
+  /** Lets a caller time out behind the block around it, which is a certain cause. */
+  async function timeOutInBlock(client: LockClient, method: 'run' | 'tryRun' | 'idempotent'): Promise<void> {
+    const inBlock = async (): Promise<void> => {
+      await using lock = await client.acquire('order:7');
+      await client[method](lock.key, () => 1, { wait: 300 });
+    };
+    await Promise.all([inBlock().catch(() => undefined), fixture.pass(1_000)]);
   }
 
   test('is logged with that cause once a minute, although an ordinary slow wait has just been logged', async () => {
@@ -55,24 +64,25 @@ describe('A timeout whose error names a likely cause', () => {
     await fixture.pass(2_001);
     await timeOutInside(client, 2_000);
     await timeOutInside(client, 2_000);
-    expect(fixture.warnings).toEqual([expect.stringContaining('is slow'), expect.stringMatching(CAUSE)]);
-  });
-
-  test.each(['run', 'idempotent'] as const)('of %s is logged once if it comes before "slowWait"', async (method) => {
-    await fixture.heldElsewhere('order:7');
-    const { client } = fixture.client({ store: fixture.store });
-    await timeOutInside(client, 300, method);
-    await fixture.pass(60_000);
-    await timeOutInside(client, 300, method);
-    expect(fixture.warnings.filter((line) => line.startsWith('[SLOW_WAIT]'))).toEqual([
-      expect.stringMatching(/a call timed out\. .* while holding "cart"/),
+    expect(slowWaits()).toEqual([
+      expect.stringContaining('Shorten the work'),
+      expect.stringMatching(/Lock "order:<>" is slow\. .* while holding "cart"\. Take both at once/),
     ]);
   });
 
-  test('is not logged with slowWait: Infinity, or for a brief try that may be skipped', async () => {
+  test.each(['run', 'idempotent'] as const)('of %s is logged once if it comes before "slowWait"', async (method) => {
+    const { client } = fixture.client({ store: fixture.store });
+    await timeOutInBlock(client, method);
+    await fixture.pass(60_000);
+    await timeOutInBlock(client, method);
+    expect(slowWaits()).toEqual([expect.stringContaining('The "await using" block around this call holds the lock')]);
+  });
+
+  test('is not logged with slowWait: Infinity, for a brief try, or for a brief wait inside another lock', async () => {
+    await timeOutInBlock(fixture.client({ slowWait: Infinity }).client, 'run');
+    await timeOutInBlock(fixture.client().client, 'tryRun');
     await fixture.heldElsewhere('order:7');
-    await timeOutInside(fixture.client({ slowWait: Infinity }).client, 2_000);
-    await timeOutInside(fixture.client().client, 300, 'tryRun');
-    expect(fixture.warnings).toEqual([]);
+    await timeOutInside(fixture.client().client, 300);
+    expect(slowWaits()).toEqual([]);
   });
 });

@@ -26,20 +26,21 @@ export class SlowWaits {
 
   /** A caller that found the lock taken has acquired it, or has got this error. */
   onWaited({ key, settings, waitsFor }: Waiter, waitedMs: number, error?: LockError): void {
+    const template = labelOf(key);
     const isSlow = waitedMs >= this.slowWaitMs && applies('logsSlowWait', settings) && !settings.expectsToWait;
     // Over HTTP, a timeout is only a 429, so nobody would see the cause that its error names.
     if (error instanceof LockTimeoutError && (error.likelyCause ?? error.holding.length > 0)) {
-      const line = `Lock "${labelOf(key)}": a call timed out. ${error.details}`;
       // It has a turn of its own, or the lines of ordinary waits could keep it out of the log.
-      if (isSlow) this.throttled.log(`timeout of ${labelOf(key)}`, (more) => line + more);
-      else if (this.slowWaitMs < Infinity && !settings.optional && !error.likelyCause?.isLogged)
-        this.warnings.warn('SLOW_WAIT', line, { once: labelOf(key) });
+      if (isSlow)
+        this.throttled.log(`timeout of ${template}`, (more) => `Lock "${template}" is slow. ${error.details}${more}`);
+      else if (this.slowWaitMs < Infinity && !settings.optional && error.likelyCause && !error.likelyCause.isLogged)
+        this.warnings.warn('SLOW_WAIT', error.details, { once: template });
     } else if (isSlow) {
       const behind = waitsFor?.holder === undefined ? '' : `, behind ${waitsFor.holder}`;
       this.throttled.log(
-        labelOf(key),
+        template,
         (more) =>
-          `Lock "${labelOf(key)}" is slow: a caller waited ${Math.round(waitedMs)} ms for "${key.text}"${behind} ` +
+          `Lock "${template}" is slow: a caller waited ${Math.round(waitedMs)} ms for "${key.text}"${behind} ` +
           `(${error?.code ?? 'acquired'}).${more} Shorten the work under it, make the key narrower, or raise "slowWait".`,
       );
     }
