@@ -10,8 +10,11 @@ import { isObject } from '../../../shared/type-guards.js';
  */
 export type Warn = (what: string, isFault?: boolean) => void;
 
+/** What other clients call the address. */
+export const FOREIGN_ADDRESSES = ['hostname', 'uri', 'socket'];
+
 /** If one of these is written and none has a value, an environment variable is missing. */
-const ADDRESSES = ['host', 'url', 'cluster', 'sentinels', 'path', 'hostname', 'uri', 'socket'];
+const ADDRESSES = ['host', 'url', 'cluster', 'sentinels', 'path', ...FOREIGN_ADDRESSES];
 
 /** The options of caches and of Nest's transport that hold no address. Beside a `port`, they're shared on purpose. */
 const SHARED_OPTIONS = ['store', 'namespace', 'serializer', 'deserializer'];
@@ -29,7 +32,7 @@ export function localhostMessage(
 }
 
 /** Warns if options without an address show that one was meant. `known` has the names of ioredis's options. */
-export function warnOfMissingAddress(options: RedisOptions, known: readonly string[], warn: Warn): void {
+export function warnIfAddressLost(options: RedisOptions, known: readonly string[], warn: Warn): void {
   const unset = ADDRESSES.find((name) => name in options && (Reflect.get(options, name) ?? '') === '');
   if (unset) return warn(localhostMessage(`"${unset}" is empty`), true);
   const unknown = Object.entries(options).filter(([name, value]) => value && !known.includes(name));

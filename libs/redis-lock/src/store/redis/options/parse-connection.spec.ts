@@ -78,6 +78,10 @@ describe('A connection from the environment', () => {
     ['ioredis ignores "ssl"', new Redis({ lazyConnect: true, ssl: true } as RedisOptions)],
     ['ioredis ignores "ssl"', new Cluster(['a:1'], { lazyConnect: true, redisOptions: { ssl: true } as RedisOptions })],
     ['ioredis ignores "socket.tls"', { host: 'a', socket: { tls: true } }],
+    ['ioredis ignores "hostname", so it would use localhost. Set "host"', { hostname: 'a', port: 7000 }],
+    ['ioredis ignores "hostname"', { host: '', hostname: 'a' }],
+    ['ioredis ignores "uri"', { uri: 'redis://:hunter2@a' }],
+    ['ioredis ignores "socket"', { socket: { host: 'a' } }],
     ['Pass it as "credentials"', { host: 'a', password: String }],
     ['next to "connection"', { host: 'a', credentials: String }],
   ])('is refused if ioredis would ignore where the locks are, or how to reach them: %s (%#)', (text, source) => {
