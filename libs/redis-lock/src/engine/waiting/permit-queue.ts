@@ -36,6 +36,8 @@ export class PermitQueue extends KeyQueue {
   private concurrency = INITIAL_CONCURRENCY;
   private leases = 0;
   private lastLease: Lease | undefined;
+  /** When the head of the queue last got a lease from the store, in ms of the monotonic clock. */
+  private servedAt = -Infinity;
   /**
    * A caller that gets its permits from a local holder no longer needs the acquire command that we sent for it. But a
    * caller in a loop asks again at once, so we keep that command until the end of this turn of the event loop, for the
@@ -83,7 +85,7 @@ export class PermitQueue extends KeyQueue {
 
   keepsWaiting({ settings, started }: LockRequest): boolean {
     const { permits, limit } = settings.share ?? this.wanted;
-    return (this.leases + 1) * permits > limit || (this.lastLease?.acquiredAt.monotonic ?? 0) > started.monotonic;
+    return (this.leases + 1) * permits > limit || this.servedAt > started.monotonic;
   }
 
   shareOf(contender: Contender): Share {
@@ -112,6 +114,7 @@ export class PermitQueue extends KeyQueue {
       this.concurrency = Math.min(MAX_CONCURRENCY, Math.max(INITIAL_CONCURRENCY, this.concurrency + 1));
     const bypassing = this.bypassingRequestOf(contender);
     if (bypassing) return bypassing.outcome?.onGranted(lease, lease.token, at);
+    this.servedAt = at.monotonic;
     const first = this.serveFirst(contender, lease, at);
     if (first && lease.share && isReader(lease.share)) this.admitReaders(lease, first.settings, at);
   }
