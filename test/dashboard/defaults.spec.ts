@@ -47,7 +47,7 @@ describeWithRedis('LockDashboardModule in an application', () => {
     const lock = await server.locks.acquire('order:7');
     const release = { action: 'release', key: 'order:7' };
     const { status, json } = await server.post('/locks', release, { 'sec-fetch-site': 'same-origin' });
-    expect([status, json]).toEqual([403, { message: 'This page is read-only.', actionReason: 'not_allowed' }]);
+    expect([status, json]).toEqual([403, { message: 'This page is read-only.', reason: 'not_allowed' }]);
     expect(lock.signal.aborted).toBe(false);
     await lock.release();
   });

@@ -205,7 +205,7 @@ describeWithRedis('Tasks in the dashboard', () => {
     const poll = other.guard('poll', () => undefined, { every: 50 });
     fixture.closeLater(() => void poll);
     await poll();
-    expect((await server.post('/locks', body, SAME_ORIGIN)).json).toMatchObject({ actionReason: reason });
+    expect((await server.post('/locks', body, SAME_ORIGIN)).json).toMatchObject({ reason });
   });
 
   describeWithRedisServer('when Redis refuses writes', () => {
@@ -249,7 +249,7 @@ describeWithRedis('Tasks in the dashboard', () => {
       const standby = server.locks.guard('export', () => undefined, { every: '1m', when: () => false });
       fixture.closeLater(() => void standby);
       const { json } = await server.post('/locks', { action: 'run', task: 'export' }, SAME_ORIGIN);
-      expect(json).toMatchObject({ actionReason: 'standby' });
+      expect(json).toMatchObject({ reason: 'standby' });
     });
   });
 });

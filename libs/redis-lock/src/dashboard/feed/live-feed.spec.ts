@@ -277,27 +277,6 @@ describe('a page', () => {
     expect([await waitsAfter(60_000), await waitsAfter(60_000), await waitsAfter(185_000)]).toEqual([[3], [1], []]);
   });
 
-  test('has the waits of a process of 4.0, whose report has only sums', async () => {
-    await silent().readWrite('catalog').write.acquire({ ttl: '1h' });
-    const [client, since] = [silent(), Date.now()];
-    const reporter = new Reporter(client as never);
-    const report = reporter.report.bind(reporter);
-    const withoutParts = (name: string, value: unknown) => (['shares', 'windows'].includes(name) ? undefined : value);
-    jest
-      .spyOn(reporter, 'report')
-      .mockImplementation((ask) => JSON.parse(JSON.stringify(report(ask), withoutParts)) as never);
-    for (const wait of [5, '1h', '1h'] as const)
-      client
-        .readWrite('catalog')
-        .write.acquire({ wait })
-        .catch(() => 0);
-    await shown();
-    const { page } = open('catalog');
-    await fixture.pass(1_000);
-    expect(page.activity?.hotKeys).toMatchObject([{ key: 'catalog', waits: 1 }]);
-    expect(page.open?.waiters).toMatchObject([{ mode: 'write', callers: 2, since }]);
-  });
-
   test.each([
     ['reports', reporting, { count: 10, mayHaveMore: false }],
     ["doesn't report", silent, { count: 1, mayHaveMore: true }],

@@ -42,9 +42,8 @@ function isOld(windowEnd: number): boolean {
 }
 
 /** The waits of a reported key that still fall into the time that the activity covers. */
-export function recentWaits({ windows, ...sum }: ReportedHotKey): HotKeyRow[] {
-  const recent = windows?.filter(([end]) => !isOld(end));
-  return recent?.map(([, waits, waitedMs]) => ({ key: sum.key, waits, waitedMs })) ?? [sum];
+export function recentWaits({ key, windows }: ReportedHotKey): HotKeyRow[] {
+  return windows.filter(([end]) => !isOld(end)).map(([, waits, waitedMs]) => ({ key, waits, waitedMs }));
 }
 
 /** Adds up the rows of each key, and returns the keys with the longest total waits. */

@@ -12,6 +12,6 @@ const REASONS: readonly (readonly [RegExp, ActionReason])[] = [
 
 /** Adds why a task couldn't be run, paused or resumed, so that a page can say it in its own language. */
 export function withTaskReason(problem: Problem): Problem {
-  const actionReason = REASONS.find(([pattern]) => pattern.test(problem.message))?.[1];
-  return actionReason ? { ...problem, actionReason } : problem;
+  const reason = REASONS.find(([pattern]) => pattern.test(problem.message))?.[1];
+  return reason ? { ...problem, reason } : problem;
 }
