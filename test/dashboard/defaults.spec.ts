@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { SetMetadata } from '@nestjs/common';
 import { LockDashboardModule } from 'nestjs-redis-lock/dashboard';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { thrownBy } from '../support/assertions/outcomes.js';
@@ -10,11 +11,17 @@ describe('LockDashboardModule', () => {
     ['without guards', { path: 'locks' }],
     ['with no guard in the list', { path: 'locks', guards: [] }],
     ['with "insecure: false"', { path: 'locks', insecure: false }],
+    ['with only decorators', { path: 'locks', decorators: [SetMetadata('public', true)] }],
   ])('refuses to start %s', (_, options) => {
     expect(thrownBy(() => LockDashboardModule.forRoot(options))).toMatchObject({
       code: 'LOCK_ARGUMENT',
       message: expect.stringMatching(/set "guards".*set "insecure" to true/),
     });
+  });
+
+  test.each([[SetMetadata('public', true)], [['public']]])('refuses %p as "decorators"', (decorators) => {
+    const options = { path: 'locks', guards: [AdminGuard], decorators: decorators as never };
+    expect(() => LockDashboardModule.forRoot(options)).toThrow(/"decorators".* a list of decorators/);
   });
 });
 

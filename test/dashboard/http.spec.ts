@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
-import { VersioningType } from '@nestjs/common';
+import { SetMetadata, VersioningType, type ExecutionContext } from '@nestjs/common';
+import { APP_GUARD } from '@nestjs/core';
 import { DocumentBuilder, SwaggerModule } from '@nestjs/swagger';
 import { map, type Observable } from 'rxjs';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
@@ -78,6 +79,30 @@ describeWithRedis('The dashboard over HTTP', () => {
       expect((await server.get('/locks', { headers: ADMIN })).status).toBe(200);
       expect((await server.post('/locks', release('order:7'), { ...ADMIN, ...SAME_ORIGIN })).status).toBe(200);
     });
+
+    test.each(['getClass', 'getHandler'] as const)(
+      'passes a global guard that reads %s, if its own "decorators" exempt it',
+      async (where) => {
+        const canActivate = (context: ExecutionContext): boolean => Reflect.hasMetadata('public', context[where]());
+        const options = { guards: [AdminGuard], actions: true };
+        const server = await fixture.server({
+          platform,
+          imports: [
+            dashboard({ ...options, decorators: [SetMetadata('public', true)] }),
+            dashboard({ ...options, path: 'other' }),
+          ],
+          providers: [{ provide: APP_GUARD, useValue: { canActivate } }],
+        });
+        const statuses = async (path: string, headers: Record<string, string>): Promise<number[]> => [
+          (await server.get(path, { headers })).status,
+          (await server.post(path, release('order:7'), { ...headers, ...SAME_ORIGIN })).status,
+        ];
+        expect(await statuses('/locks', ADMIN)).toEqual([200, 200]);
+        expect(await statuses('/locks/', ADMIN)).toEqual([200, 200]);
+        expect(await statuses('/locks', {})).toEqual([403, 403]);
+        expect(await statuses('/other', ADMIN)).toEqual([403, 403]);
+      },
+    );
 
     test('accepts actions only from its own page, and only if they are enabled', async () => {
       const server = await fixture.server({

@@ -12,6 +12,12 @@ export interface LockDashboardOptions {
    */
   guards?: (Type<CanActivate> | CanActivate)[];
   /**
+   * Decorators for the page's controller and for each of its routes. If a global guard asks for a bearer token, pass the
+   * decorator that exempts a route from that guard, as in `decorators: [Public()]`. `guards` then protects the page.
+   * @default none
+   */
+  decorators?: (ClassDecorator & MethodDecorator)[];
+  /**
    * Admits anyone who can reach the page. Use it on a trusted network, or where a global guard protects the page. The
    * module logs a warning at each start.
    * @default false
@@ -50,6 +56,7 @@ const OWNER = 'LockDashboardModule';
 const KNOWN = [
   'path',
   'guards',
+  'decorators',
   'insecure',
   'actions',
   'taskActions',
@@ -61,7 +68,7 @@ const KNOWN = [
 /** @throws LockArgumentError that names the option and what it must be. */
 export function checkDashboardOptions(options: LockDashboardOptions): void {
   assertKnownOptions(options, KNOWN, OWNER);
-  const { path, guards, insecure = false, actions = false, taskActions = false, by } = options;
+  const { path, guards, decorators = [], insecure = false, actions = false, taskActions = false, by } = options;
   if (typeof path !== 'string') throwInvalidOption('path', path, 'a string such as "locks"', OWNER);
   if (typeof insecure !== 'boolean') throwInvalidOption('insecure', insecure, 'true or false', OWNER);
   if (typeof actions !== 'boolean') throwInvalidOption('actions', actions, 'true or false', OWNER);
@@ -71,6 +78,8 @@ export function checkDashboardOptions(options: LockDashboardOptions): void {
   if (guards !== undefined && !(Array.isArray(guards) && guards.every(isGuard))) {
     throwInvalidOption('guards', guards, 'a list of guards', OWNER);
   }
+  if (!(Array.isArray(decorators) && decorators.every((decorator) => typeof decorator === 'function')))
+    throwInvalidOption('decorators', decorators, 'a list of decorators, such as [Public()]', OWNER);
   if (insecure || (guards && guards.length > 0)) return;
   throw new LockArgumentError(
     `${OWNER}: set "guards" to control who can see the locks, or set "insecure" to true to allow anyone who can ` +

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import {
+  applyDecorators,
   Body,
   Controller,
   Get,
@@ -29,15 +30,20 @@ type AnyRequest = IncomingMessage | { readonly raw: IncomingMessage };
 type AnyResponse = ServerResponse | { readonly raw: ServerResponse; hijack(): void };
 
 /**
- * Creates the controller for one page. Each page needs its own class, because the path and guards are class metadata.
+ * Creates the controller for one page. Each page needs its own class, because its options become metadata of that class.
  */
-export function createController({ path, guards = [], by }: LockDashboardOptions): Type {
+export function createController({ path, guards = [], decorators = [], by }: LockDashboardOptions): Type {
+  // Some guards read only the class's metadata, and others only the handler's. A guard that finds no roles admits anyone.
+  const Decorated = applyDecorators(...decorators);
+
+  @Decorated
   @Controller(path)
   @UseGuards(...guards)
   @HIDE_FROM_SWAGGER
   class LockDashboardController {
     constructor(@Inject(LockDashboard) private readonly dashboard: LockDashboard) {}
 
+    @Decorated
     @Get()
     async show(
       @Req() request: AnyRequest,
@@ -48,6 +54,7 @@ export function createController({ path, guards = [], by }: LockDashboardOptions
       await this.dashboard.pages.handle({ request: rawOf(request), response: takeOver(response) });
     }
 
+    @Decorated
     @Post()
     async act(
       @Req() request: AnyRequest,
