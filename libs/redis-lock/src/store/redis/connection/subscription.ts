@@ -21,6 +21,12 @@ export interface SubscriptionOptions {
 /** How long to wait before reopening a subscription after its connection has ended for good, in ms. */
 const RECONNECT_MS = 100;
 
+/**
+ * Longer than any message of the library, in characters. Any Redis client may publish one, and parsing it can take twenty
+ * times its size in memory.
+ */
+const MAX_MESSAGE_LENGTH = 8_000_000;
+
 /** A subscription to some channels, on a dedicated connection that is reopened whenever it ends. */
 export class Subscription {
   /** How many times the connection has broken. */
@@ -57,8 +63,10 @@ export class Subscription {
     redis.on('ready', () => void this.subscribe(redis));
     redis.on('close', () => this.generation++);
     redis.once('end', () => this.openLater());
-    // An empty message only checks the permission to publish.
-    redis.on('message', (_, message: string) => message !== '' && this.options.onMessage(message));
+    redis.on('message', (_, message: string) => {
+      // An empty message only checks the permission to publish.
+      if (message !== '' && message.length <= MAX_MESSAGE_LENGTH) this.options.onMessage(message);
+    });
     return redis;
   }
 
