@@ -58,6 +58,8 @@ export interface ObservedCaller {
   readonly isCandidate?: boolean;
   /** How many permits it waits for; undefined for a plain lock. */
   readonly permits?: number | undefined;
+  /** The member under which a fair caller waits in the store's queue. Other callers have none of their own. */
+  readonly queuedAs?: string | undefined;
   /** The member under which it reads, with the readers that it has entered with; undefined unless it holds a read lock. */
   readonly readsAs?: string | undefined;
 }
@@ -148,8 +150,7 @@ export class Monitor {
     logLongHold(this.longHolds, key, heldMs, settings.renew !== false);
   }
 
-  onRenewal(key: KeyName, settings: LockSettings, report: HoldReport | undefined, error?: unknown): void {
-    if (error === undefined) report?.onRenewed();
+  onRenewal(key: KeyName, settings: LockSettings, error?: unknown): void {
     const { telemetry } = this;
     if (telemetry) this.notify(() => telemetry.renewed?.(toObservedLock(key, settings), error));
   }
