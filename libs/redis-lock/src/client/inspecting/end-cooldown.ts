@@ -9,19 +9,19 @@ import { requireAdmin } from './require-admin.js';
 const MARGIN_MS = 1_000;
 
 /**
+ * `over` if there was nothing left to end, and `unsupported` if the store can't do it without removing holders.
+ * @internal
+ */
+export type EndOutcome = 'ended' | 'over' | 'unsupported';
+
+/**
  * Ends the cooldown that an operator has seen. A forced release would also hit a holder that has just followed it, so
  * this sends only commands that can't remove a holder.
  * @param seenUntil when that cooldown ends, in ms since the epoch. One that ends later has begun since, and is spared.
- * @returns `over` if that cooldown was over, and `unsupported` if the store can't end just a cooldown.
  * @throws LockUnavailableError, LockShutdownError. LockArgumentError if the store has no `admin` capability.
  * @internal
  */
-export async function endCooldown(
-  core: LockRunner,
-  name: LockKey,
-  seenUntil: number,
-  by: string,
-): Promise<'ended' | 'over' | 'unsupported'> {
+export async function endCooldown(core: LockRunner, name: LockKey, seenUntil: number, by: string): Promise<EndOutcome> {
   const { text: key } = name;
   const { store } = core.deps;
   const admin = requireAdmin(store, key);
