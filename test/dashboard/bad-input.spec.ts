@@ -19,7 +19,18 @@ describeWithRedis('The dashboard survives', () => {
     const page = await PageStream.open(`${server.url}/locks?stream`);
     fixture.closeLater(() => page.close());
     await page.until('the stream has started', ({ processes }) => processes?.length === 1);
-    const empty = { id: 'x', events: {}, waits: [], hotKeys: [], points: [], tasks: [] };
+    const empty = {
+      id: 'x',
+      host: 'web',
+      pid: 1,
+      version: '6.0.0',
+      since: 0,
+      events: {},
+      waits: [],
+      hotKeys: [],
+      points: [],
+      tasks: [],
+    };
     const at = Math.floor(Date.now() / 3_000) * 3_000;
     const reports = [
       { ...empty, tasks: [{}] },
@@ -30,11 +41,18 @@ describeWithRedis('The dashboard survives', () => {
       { ...empty, events: { a: 5 } },
       { ...empty, hotKeys: [{ windows: [null] }] },
       { ...empty, waits: [{ key: 'order:7', shares: 5 }] },
-      { ask: 'x', after: 0, keys: [{}] },
+      { ask: 'x', after: 0, keys: [{ toString: 0 }] },
+      { ...empty, waits: [{ key: 'order:7', callers: { toString: 0 }, since: 0 }] },
+      { ...empty, id: 'huge', host: 'x'.repeat(8_000_000) },
+      empty,
     ];
     for (const report of reports) await fixture.redis.publish(channel(), JSON.stringify(report));
     for (const text of ['', 'null', '5', '{', '{"ask":1}']) await fixture.redis.publish(channel(), text);
     await fixture.lockElsewhere('order:7');
+    const ids = await page.until('the valid report has arrived', ({ processes }) =>
+      processes?.some(({ id }) => id === 'x') ? processes.map(({ id }) => id) : undefined,
+    );
+    expect(ids).not.toContain('huge');
     await page.until('the stream continues', ({ locks }) => locks?.changed.some(({ key }) => key === 'order:7'));
     expect(fixture.logs.of('warn').filter((line) => line.includes('failed to refresh'))).toEqual([]);
   });

@@ -209,6 +209,48 @@ describeWithRedis('The page of one lock', () => {
       expect(await textOf(page.getByRole('dialog'))).toContain('10 readers of that process entered together');
     });
 
+    test("doesn't promise the lock to a writer while other readers hold it", async () => {
+      const { url, locks } = await start();
+      await fixture.client().acquire('order:7', { mode: 'read' });
+      await locks.acquire('order:7', { mode: 'read' });
+      const page = await openLocks(browser, url + ORDER);
+      await page.getByRole('button', { name: 'Release the lock of' }).last().click();
+      const dialog = await textOf(page.getByRole('dialog'));
+      expect(dialog).toContain('1 other reader keeps the lock, so no writer gets it yet.');
+      expect(dialog).not.toContain('at once');
+    });
+
+    test('ends a hand-off, and the next caller gets the lock', async () => {
+      const { url, locks } = await start();
+      const text = await locks.run('order:7', (lock) => lock.serialize({ keep: '10m' }));
+      const next = locks.run('order:7', () => 'done', { wait: '1m' });
+      const page = await openLocks(browser, url + ORDER);
+      await page.getByRole('button', { name: 'Release…' }).click();
+      await page.getByRole('dialog', { name: 'End this hand-off?' }).getByRole('button', { name: 'Release' }).click();
+      expect([await textOf(page.locator('.outcome')), await next]).toEqual(['The hand-off was ended.', 'done']);
+      expect(await rejection(locks.join(text))).toMatchObject({ code: 'LOCK_LOST' });
+    });
+
+    test("shows a process's callers as one row, and removes exactly those", async () => {
+      const { url, locks } = await start();
+      for (let n = 0; n < 3; n++) await fixture.client().acquire('order:7', { permits: 3 });
+      const options = { permits: 3, wait: '1m' } as const;
+      const fair = locks.run('order:7', () => 'done', { ...options, fair: true });
+      const removed = Promise.all(Array.from({ length: 40 }, async () => rejection(locks.acquire('order:7', options))));
+      const page = await openLocks(browser, url + ORDER);
+      const row = table(page, 'Queue').filter({ hasText: '40 callers' });
+      await row.getByRole('button').click();
+      expect(await table(page, 'Queue').locator('th .second').allInnerTexts()).toEqual([
+        '1 permit · 1 caller · fair',
+        '1 permit · 40 callers',
+      ]);
+      expect(await textOf(page.getByRole('dialog'))).toContain('Its process last reported 40 callers.');
+      await page.getByRole('dialog').getByRole('button', { name: 'Remove from the queue' }).click();
+      expect(await removed).toMatchObject(Array(40).fill({ code: 'LOCK_BUSY' }));
+      await locks.forceRelease('order:7');
+      expect(await fair).toBe('done');
+    });
+
     test("keeps a task's buttons in place while it runs", async () => {
       const { url, locks } = await fixture.server({ imports: [dashboard({ actions: true, taskActions: true })] });
       const task = dailyTask(fixture, locks, 'report');

@@ -121,6 +121,22 @@ describeWithRedisServer('While Redis is down, the dashboard page', () => {
       await run;
     });
 
+    test("counts another process's failed calls once Redis is back, and says since when it has all figures", async () => {
+      const { redis, url } = await start();
+      const other = await fixture.server({ imports: [dashboard()], lock: { connection: redis.url } });
+      const page = await openLocks(browser, `${url}#/activity`);
+      await page.getByText('the figures are complete since').waitFor();
+      await redis.kill();
+      await Promise.allSettled(
+        Array.from({ length: 40 }, async (_, n) => other.locks.acquire(`order:${n}`, { wait: 200 })),
+      );
+      await page.getByText('The figures may be incomplete').waitFor();
+      await redis.start();
+      const row = rowOf(page, 'order:<>').filter({ hasText: /Unavailable\s*40/ });
+      expect(await textOf(row)).toMatch(/^order:<> 0 0 – – 0 0 40 0$/);
+      await page.getByText('the figures are complete since').waitFor();
+    });
+
     test('stops showing stale data as current, in every view, until Redis is back', async () => {
       const { redis, locks, url } = await start();
       await locks.acquire('order:7', { ttl: '10m' });

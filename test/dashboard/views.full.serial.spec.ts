@@ -56,9 +56,11 @@ describeWithRedis('The dashboard', () => {
       const table = page.getByRole('table', { name: 'By template' });
       const row = (name: string): Locator => table.getByRole('row').filter({ hasText: name });
       // The timeout may fall into the point after that of the acquisition, and then appears later.
-      await waitFor(async () => !(await textOf(row('report'))).endsWith(' 0 0 0'), { what: 'the timeout is counted' });
-      expect(await textOf(row('report'))).toMatch(/^report 1 0 .* \/ .* 1 0 0$/);
-      expect(await textOf(row('order:<>'))).toMatch(/^order:<> 1 0 .* 0 0 0$/);
+      await waitFor(async () => !(await textOf(row('report'))).endsWith(' 0 0 0 0'), {
+        what: 'the timeout is counted',
+      });
+      expect(await textOf(row('report'))).toMatch(/^report 1 0 .* \/ .* 1 0 0 0$/);
+      expect(await textOf(row('order:<>'))).toMatch(/^order:<> 1 0 .* 0 0 0 0$/);
       await table.getByRole('columnheader', { name: 'After waiting' }).waitFor();
       const hot = page.getByRole('table', { name: 'Most waited for' }).getByRole('link');
       expect(await textOf(hot)).toBe('report');
@@ -78,7 +80,8 @@ describeWithRedis('The dashboard', () => {
       const page = await browser.newPage({ locale });
       const total = { acquired: 1, handedOver: 0, timedOut: 0, busy: 0, lost: 0, ...figures };
       const points = [{ at: Date.now(), total, templates: {} }];
-      const activity = { every: 3_000, keep: 100, all: true, points, templates: [], hotKeys: [] };
+      const templates = [{ ...total, template: 'report' }];
+      const activity = { every: 3_000, keep: 100, all: true, points, templates, hotKeys: [] };
       const body = `data: ${JSON.stringify({ now: Date.now(), activity } satisfies Frame)}\n\n`;
       await page.route(/\?stream/, async (route) => route.fulfill({ contentType: 'text/event-stream', body }));
       await page.addInitScript(RECORD_LABELS);

@@ -60,7 +60,7 @@ describeWithRedis('The metrics of locks', () => {
     await leader.release();
     await waitFor(() => elected.isLeader);
     expect(client.stats()).toMatchObject({ hotKeys: [], templates: [{ acquisitions: 1, waitMs: { max: 0.001 } }] });
-    expect(reporter.report({ ask: 'page', after: 0, keys: [] }).hotKeys).toEqual([]);
+    expect(reporter.report(0, []).hotKeys).toEqual([]);
     expect(await sdk.value('acquire.duration', { candidate: true })).toBe(2);
   });
 

@@ -6,6 +6,7 @@ import type { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 export const SEMAPHORES: Readonly<Record<string, number>> = { uploads: 3, partner: 5, exports: 8 };
 export const READ_WRITE = ['catalog', 'prices', 'rates'];
 const PLAIN = ['order', 'stock', 'cart', 'invoice'];
+export const KEYS = [...PLAIN, ...Object.keys(SEMAPHORES), ...READ_WRITE];
 const TASKS = ['report', 'cleanup', 'digest'];
 
 /** Short, so that many holds outlast their first lease. */
@@ -19,6 +20,8 @@ export class RandomApp {
   readonly live: LockClient[] = [];
   /** The processes that a deploy has replaced. */
   readonly gone: LockClient[] = [];
+  /** The acquisitions of each process that have failed although the lock wasn't busy. */
+  readonly failures = new Map<LockClient, { template: string; code: string }[]>();
   /** For each task, the call by which each process runs it. */
   private readonly tasks = new Map(TASKS.map((name) => [name, new Map<LockClient, () => Promise<unknown>>()]));
 
@@ -26,6 +29,7 @@ export class RandomApp {
     private readonly fixture: VirtualFixture,
     private readonly random: () => number,
     processes: number,
+    private readonly ttl: LockOptions['ttl'] = TTL,
   ) {
     for (let n = 0; n < processes; n++) this.start();
   }
@@ -42,8 +46,9 @@ export class RandomApp {
       const [keys, options] = this.request();
       const [wait, workMs] = [this.pick([0, 300, 5_000]), this.pick([0, 0, 20, 500, 4_000])];
       const client = this.pick(this.live);
+      const signal = this.random() < 0.1 ? AbortSignal.abort() : undefined;
       for (let n = this.pick([1, 1, 3]); n > 0; n--)
-        client.run(keys, async () => fixture.sleep(workMs), { ...options, wait }).catch(() => undefined);
+        client.run(keys, async () => fixture.sleep(workMs), { ...options, wait, signal }).catch(() => undefined);
       if (fixture.now < tickAt) continue;
       tickAt = fixture.now + TASK_EVERY_MS;
       for (const calls of this.tasks.values()) for (const call of calls.values()) call().catch(() => undefined);
@@ -68,7 +73,7 @@ export class RandomApp {
     while (!(await this.pick(this.live).removeTask(name))) await this.fixture.sleep(500);
   }
 
-  /** Leaves holders, cooldowns and waiters that last until the end of the test. */
+  /** Leaves holders, cooldowns, hand-offs and waiters that last until the end of the test. */
   async pileUp(): Promise<void> {
     for (let round = 0; round < 25; round++) {
       const [keys, { minHold, ...options }] = this.request();
@@ -78,8 +83,14 @@ export class RandomApp {
         wait: '1h',
         ...(minHold ? ({ minHold: '1h', ttl: '1h' } as const) : {}),
       };
-      const use = async (lock: LockHandle): Promise<unknown> => minHold && lock.release();
-      for (let n = options.mode === 'read' ? this.pick([1, 4, 10]) : 1; n > 0; n--)
+      const mayShare = typeof keys === 'string' && PLAIN.includes(keys) && !minHold;
+      const sharing = mayShare ? this.pick(['none', 'none', 'hand off', 'join']) : 'none';
+      const use = async (lock: LockHandle): Promise<unknown> => {
+        if (sharing === 'join') return this.pick(this.live).join(lock.serialize());
+        if (sharing === 'hand off') lock.serialize({ keep: '1h' });
+        return (minHold ?? sharing === 'hand off') && lock.release();
+      };
+      for (let n = this.pick(options.mode === 'read' ? [1, 4, 10] : [1, 1, 4]); n > 0; n--)
         client.acquire(keys, lasting).then(use, () => undefined);
       await this.fixture.sleep(20);
     }
@@ -95,15 +106,21 @@ export class RandomApp {
       [PLAIN.slice(this.pick([1, 2])), {}],
       [semaphore, { permits, take: this.pick([1, 1, 2]) }],
       [semaphore, { permits, take: this.pick([1, 1, 2]), minHold: 1_100 }],
+      [semaphore, { permits, fair: true }],
       [this.pick(READ_WRITE), { mode: 'read' }],
       [this.pick(READ_WRITE), { mode: this.pick(['read', 'write'] as const) }],
     ]);
   }
 
   private start(): void {
-    const client = this.fixture.client({ ttl: TTL });
+    const client = this.fixture.client({ ttl: this.ttl });
     new Reporter(client as never);
     this.live.push(client);
+    const failures = this.failures.getOrInsert(client, []);
+    client.events.on('skipped', (skip) => void (skip.code === 'LOCK_UNAVAILABLE' && failures.push(skip)));
+    client.events.on('refused', (refusal) => {
+      if (!['LOCK_BUSY', 'LOCK_TIMEOUT'].includes(refusal.code) && KEYS.includes(refusal.key)) failures.push(refusal);
+    });
     for (const [name, calls] of this.tasks) {
       const run = async (): Promise<void> => this.fixture.sleep(50);
       if (calls.size < 3) calls.set(client, client.guard(name, run, { every: TASK_EVERY_MS }));

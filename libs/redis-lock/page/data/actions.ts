@@ -1,8 +1,8 @@
 import {
   KEY_HEADER,
   type ActionRequest,
-  type CooldownRequest,
-  type CooldownResponse,
+  type EndRequest,
+  type EndResponse,
   type ErrorResponse,
   type ReleaseResponse,
   type ReleaseRequest,
@@ -32,9 +32,24 @@ export class ActionError extends Error {
 export const release = async (request: ReleaseRequest, signal: AbortSignal): Promise<ReleaseResponse> =>
   post(request, signal);
 
-/** Requests the end of a cooldown. Throws like {@link release}. */
-export const endCooldown = async (request: CooldownRequest, signal: AbortSignal): Promise<CooldownResponse> =>
-  post(request, signal);
+/**
+ * Removes waiting members from a queue, and returns whether any was still in it. Throws like {@link release}.
+ */
+export async function removeWaiters(key: string, members: readonly string[], signal: AbortSignal): Promise<boolean> {
+  let isRemoved = false;
+  try {
+    for (const member of members) {
+      const { removed } = await release({ action: 'release', key, member, isWaiter: true }, signal);
+      isRemoved ||= removed.length > 0;
+    }
+    return isRemoved;
+  } catch (error) {
+    throw isRemoved && error instanceof ActionError ? new ActionError(true, error.problem) : error;
+  }
+}
+
+/** Requests the end of a cooldown or a hand-off. Throws like {@link release}. */
+export const end = async (request: EndRequest, signal: AbortSignal): Promise<EndResponse> => post(request, signal);
 
 /** Requests that a task be run, paused or resumed. Throws like {@link release}. */
 export const controlTask = async (request: TaskRequest, signal: AbortSignal): Promise<TaskResponse> =>

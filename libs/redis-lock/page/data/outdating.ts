@@ -29,6 +29,18 @@ export function untilNextCooldown(key: string): Outdating {
   };
 }
 
+/** Until the lock is handed off again. */
+export function untilNextHandOff(key: string): Outdating {
+  return () => {
+    let hasEnded = false;
+    return ({ open }) => {
+      const isHandedOff = open?.key === key && open.handedOff;
+      hasEnded ||= !isHandedOff;
+      return hasEnded && isHandedOff;
+    };
+  };
+}
+
 /** Until a task's second new run. The first is that of the action. */
 export function untilNextRun(key: string): Outdating {
   const startOf = ({ tasks }: PageState, run: number): number => tasks.get(key)?.runs[run]?.at ?? 0;

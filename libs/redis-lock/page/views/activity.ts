@@ -2,7 +2,7 @@ import { html, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { keyed } from 'lit-html/directives/keyed.js';
 import type { Activity, Figures, HotKeyRow, Percentiles, TemplateRow } from '../../src/dashboard/frames.js';
-import { count, COUNT_STEPS, span, SPAN_STEPS } from '../texts/format.js';
+import { count, COUNT_STEPS, span, SPAN_STEPS, time } from '../texts/format.js';
 import { language, text } from '../texts/index.js';
 import { untrusted, keyLink, placeholder } from './labels-and-links.js';
 import type { Chart, Line } from './plot.js';
@@ -17,18 +17,21 @@ export function activityView({ state: { activity, processes, problems }, redraw 
   const heading = html`<h1>${text.views.activity}</h1>`;
   if (!activity) return html`${heading}${placeholder(text.loading)}`;
   const hasReports = processes.some(({ since }) => since !== undefined);
-  if (isEmpty(activity)) return html`${heading}${placeholder(hasReports ? text.noActivity : text.noReports)}`;
+  // Without Redis, no other process can report.
+  const isStale = problems.some(({ unread, reason }) => unread && reason === 'unreachable');
+  const note = html`<p class="muted">${completeness(isStale ? undefined : activity.completeSince)}</p>`;
+  if (activity.templates.length === 0)
+    return html`${heading}${note}${placeholder(hasReports ? text.noActivity : text.noReports)}`;
   const names = activity.templates.map((row) => row.template);
   // The selected template stays in the list while it has no activity.
   if (template !== '' && !names.includes(template)) names.push(template);
-  // Without Redis, no other process can report.
-  const isStale = problems.some(({ unread, reason }) => unread && reason === 'unreachable');
   const choose = ({ target }: Event) => {
     template = (target as HTMLSelectElement).value;
     redraw();
   };
+  const troubles = troublesIn(activity.templates);
   return html`
-    ${heading}
+    ${heading} ${note}
     <div class="tools">
       <label>
         ${text.template}
@@ -39,22 +42,42 @@ export function activityView({ state: { activity, processes, problems }, redraw 
       </label>
     </div>
     <div class=${isStale ? 'stale' : ''}>
-      ${plots(activity)} ${templates(activity.templates)} ${hotKeys(activity.hotKeys)}
+      ${plots(activity, troubles)} ${templates(activity.templates, troubles)} ${hotKeys(activity.hotKeys)}
     </div>
   `;
 }
 
-const isEmpty = ({ points, templates }: Activity) =>
-  templates.length === 0 && points.every(({ total }) => sum(total) === 0);
-const sum = ({ acquired, timedOut, busy, lost }: Figures) => acquired + timedOut + busy + lost;
+function completeness(since: number | undefined): string {
+  return since === undefined ? text.incomplete : text.completeSince(time(since));
+}
 
-function plots({ points, every, keep }: Activity): TemplateResult {
+/** A way in which an acquisition or a hold goes wrong. */
+interface Trouble {
+  readonly label: string;
+  readonly countOf: (figures: Figures) => number;
+}
+
+/** The usual troubles, and the rarer causes of failure that have occurred. */
+function troublesIn(rows: readonly TemplateRow[]): Trouble[] {
+  const counted = (name: 'timedOut' | 'busy' | 'lost'): Trouble => ({
+    label: text.figures[name],
+    countOf: (figures) => figures[name],
+  });
+  const codes = new Set(['LOCK_UNAVAILABLE', ...rows.flatMap(({ failed = {} }) => Object.keys(failed)).sort()]);
+  const failures = [...codes].map((code): Trouble => ({
+    label: text.failures[code] ?? code,
+    countOf: ({ failed }) => failed?.[code] ?? 0,
+  }));
+  return [counted('timedOut'), counted('busy'), ...failures, counted('lost')];
+}
+
+function plots({ points, every, keep }: Activity, troubles: readonly Trouble[]): TemplateResult {
   const data = { points, every, keep, template };
-  // The labels are drawn once, so another language or theme needs new plots.
+  // The labels are drawn once, so another language, theme or line needs new plots.
   return html`<div class="plots">
     ${keyed(
-      `${language} ${theme()}`,
-      charts().map(
+      `${language} ${theme()} ${troubles.map(({ label }) => label).join()}`,
+      charts(troubles).map(
         ([title, chart]) =>
           html`<figure>
             <figcaption>${title}</figcaption>
@@ -65,15 +88,15 @@ function plots({ points, every, keep }: Activity): TemplateResult {
   </div>`;
 }
 
-function charts(): readonly (readonly [string, Chart])[] {
+function charts(troubles: readonly Trouble[]): readonly (readonly [string, Chart])[] {
   const { plots: titles, figures: labels } = text;
   const rate = (name: 'acquired' | 'handedOver'): Line => ({
     label: labels[name],
     value: (figures, seconds) => (figures?.[name] ?? 0) / seconds,
   });
-  const number = (name: 'timedOut' | 'busy' | 'lost'): Line => ({
-    label: labels[name],
-    value: (figures) => figures?.[name] ?? 0,
+  const number = ({ label, countOf }: Trouble): Line => ({
+    label,
+    value: (figures) => (figures ? countOf(figures) : 0),
   });
   const spread = (name: 'wait' | 'hold', part: keyof Percentiles): Line => ({
     label: labels[part],
@@ -85,19 +108,17 @@ function charts(): readonly (readonly [string, Chart])[] {
     [titles.rate, { lines: [rate('acquired'), rate('handedOver')], ...counts, minTop: 1 }],
     [titles.wait, { lines: [spread('wait', 'p50'), spread('wait', 'p99')], ...spans }],
     [titles.hold, { lines: [spread('hold', 'p50'), spread('hold', 'p99')], ...spans }],
-    [titles.trouble, { lines: [number('timedOut'), number('busy'), number('lost')], ...counts, minTop: 4 }],
+    [titles.trouble, { lines: troubles.map(number), ...counts, minTop: 4 }],
   ];
 }
 
-function templates(rows: readonly TemplateRow[]): TemplateResult {
+function templates(rows: readonly TemplateRow[], troubles: readonly Trouble[]): TemplateResult {
   const figures = [
-    counted('acquired'),
-    counted('handedOver'),
+    counted(text.figures.acquired, (row) => row.acquired),
+    counted(text.figures.handedOver, (row) => row.handedOver),
     timed('wait'),
     timed('hold'),
-    counted('timedOut'),
-    counted('busy'),
-    counted('lost'),
+    ...troubles.map(({ label, countOf }) => counted(label, countOf)),
   ];
   const columns: Column[] = [[text.template], ...figures.map(({ column }) => column)];
   const line = (row: TemplateRow) =>
@@ -115,8 +136,8 @@ interface FigureColumn {
   readonly valueOf: (row: Figures) => string;
 }
 
-function counted(name: Exclude<keyof Figures, 'wait' | 'hold'>): FigureColumn {
-  return { column: [text.figures[name], 'number'], valueOf: (row) => count(row[name]) };
+function counted(label: string, countOf: (row: Figures) => number): FigureColumn {
+  return { column: [label, 'number'], valueOf: (row) => count(countOf(row)) };
 }
 
 function timed(name: 'wait' | 'hold'): FigureColumn {

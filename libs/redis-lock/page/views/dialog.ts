@@ -18,7 +18,8 @@ export interface Confirmation {
   readonly title: string;
   /** Shown above the consequences. */
   readonly details?: (ui: Ui) => TemplateResult;
-  readonly consequences: readonly string[];
+  /** A function, if they depend on what happens while the dialog is open. */
+  readonly consequences: readonly string[] | (() => readonly string[]);
   /** The label of the button that confirms. */
   readonly confirm: string;
   /**
@@ -76,12 +77,14 @@ export function dialogView(ui: Ui): TemplateResult {
 }
 
 function content(confirmation: Confirmation, ui: Ui): TemplateResult {
+  const { consequences } = confirmation;
+  const current = typeof consequences === 'function' ? consequences() : consequences;
   return html`
     <h2 id="question">${confirmation.title}</h2>
     <p class="key">${untrusted(confirmation.name)}</p>
     ${confirmation.details?.(ui)}
     <ul>
-      ${confirmation.consequences.map((consequence) => html`<li>${consequence}</li>`)}
+      ${current.map((consequence) => html`<li>${consequence}</li>`)}
     </ul>
     <p class="problem" role="alert">${problem}</p>
     <div class="buttons">

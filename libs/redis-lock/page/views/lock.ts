@@ -8,7 +8,7 @@ import { cooldownText, leaseLeft } from './lease.js';
 import { kindName, share } from './lock-row.js';
 import { untrusted, placeholder, processName } from './labels-and-links.js';
 import { outcomeFor } from './dialog.js';
-import { confirmCooldownEnd, confirmRelease } from './release-dialog.js';
+import { confirmCooldownEnd, confirmHandOffEnd, confirmRelease, confirmRemoval } from './release-dialog.js';
 import { taskTable } from './tasks.js';
 import { timeline } from './timeline.js';
 import { cell, table, type Column } from './table.js';
@@ -39,7 +39,7 @@ export function lockView(ui: Ui, key: string): TemplateResult {
             ${taskTable([task], ui)}`
         : nothing
     }
-    ${row && state.setup?.actions ? cooldownButton(ui, row) : nothing}
+    ${row && state.setup?.actions ? endButton(ui, row) : nothing}
     <p class="outcome" role="status">${outcomeFor('lock', key)}</p>
     ${row && row.holders.length > 0 ? holders(ui, row) : nothing}
     ${
@@ -84,15 +84,17 @@ function holdText(row: LockRow, now: number): string | undefined {
   return text.heldBy(processName(first), heldFor(row, now));
 }
 
-function cooldownButton(ui: Ui, row: LockRow): TemplateResult | typeof nothing {
-  const { restsUntil } = row;
-  if (restsUntil === undefined) return nothing;
-  return html`<button type="button" class="danger" @click=${() => confirmCooldownEnd(row, restsUntil, ui)}>
-    ${text.release.button}
-  </button>`;
+/** A cooldown and a hand-off have no row among the holders. */
+function endButton(ui: Ui, row: LockRow): TemplateResult | typeof nothing {
+  const { restsUntil, handedOff } = row;
+  if (restsUntil === undefined && !handedOff) return nothing;
+  const confirm = (): void =>
+    restsUntil === undefined ? confirmHandOffEnd(row, ui) : confirmCooldownEnd(row, restsUntil, ui);
+  return html`<button type="button" class="danger" @click=${confirm}>${text.release.button}</button>`;
 }
 
-function holders({ state, now, redraw }: Ui, row: LockRow): TemplateResult {
+function holders(ui: Ui, row: LockRow): TemplateResult {
+  const { state, now } = ui;
   const { process, heldFor: held, lease, token } = text.columns;
   const columns: Column[] = [[process], [held], [lease, 'lease'], [token, 'number']];
   if (state.setup?.actions) columns.push([text.columns.action, 'action']);
@@ -111,7 +113,7 @@ function holders({ state, now, redraw }: Ui, row: LockRow): TemplateResult {
                 type="button"
                 class="danger"
                 aria-label=${text.release.buttonFor(processName(holder))}
-                @click=${() => confirmRelease({ key: row.key, member: holder, holds: true }, redraw)}
+                @click=${() => confirmRelease(row, holder, ui)}
               >
                 ${text.release.button}
               </button>
@@ -148,6 +150,7 @@ const MOST_WAITERS = 100;
 function waitersOf(waiter: Waiter, open: OpenLock): string {
   const parts = [
     shareText(waiter, open),
+    waiter.isFair && text.fair,
     waiter.isCandidate && text.candidate,
     waiter.member === '' && text.local,
     waiter.listening === false && text.notListening,
@@ -155,7 +158,8 @@ function waitersOf(waiter: Waiter, open: OpenLock): string {
   return parts.filter(Boolean).join(' · ');
 }
 
-function queue({ state, now, redraw }: Ui, open: OpenLock): TemplateResult {
+function queue(ui: Ui, open: OpenLock): TemplateResult {
+  const { state, now } = ui;
   if (open.waiters.length === 0)
     return html`<h2 id="queue">${text.queue}</h2>
       ${placeholder(open.mayHaveMore ? text.noQueueInRedis : text.noQueue)}`;
@@ -174,19 +178,20 @@ function queue({ state, now, redraw }: Ui, open: OpenLock): TemplateResult {
           ? html`<td class="action">
               <button
                 type="button"
-                aria-label=${text.release.removeFor(processName(waiter))}
+                aria-label=${text.removal.buttonFor(processName(waiter))}
                 ?hidden=${waiter.member === ''}
-                @click=${() => confirmRelease({ key: open.key, member: waiter, holds: false }, redraw)}
+                @click=${() => confirmRemoval(open.key, waiter, ui)}
               >
-                ${text.release.remove}
+                ${text.removal.button}
               </button>
             </td>`
           : nothing
       }
     </tr>`;
+  const members = open.waiters.reduce((sum, { otherMembers = [] }) => sum + 1 + otherMembers.length, 0);
   return html`
     <h2 id="queue">${text.queue}</h2>
-    ${open.waiters.length < MOST_WAITERS ? nothing : html`<p class="muted">${text.firstOnly(open.waiters.length)}</p>`}
+    ${members < MOST_WAITERS ? nothing : html`<p class="muted">${text.firstOnly(open.waiters.length)}</p>`}
     ${table('members queue', 'queue', columns, open.waiters.map(line))}
   `;
 }

@@ -36,6 +36,7 @@ export function locksView(ui: Ui): TemplateResult {
   return html`
     ${summary(ui)} ${taskAlerts(ui)}
     ${filterBox(ui, { label: text.filter, found: found.length, all: known.length, findExact: async () => findExact(ui) })}
+    ${state.more ? html`<p class="muted">${text.moreLocks}</p>` : nothing}
     <table
       class="locks ${state.listing === 'failed' ? 'stale' : ''}"
       role="table"
@@ -61,7 +62,6 @@ export function locksView(ui: Ui): TemplateResult {
     </table>
     ${knowsLocks(ui) && found.length === 0 ? placeholder(whyEmpty(ui)) : nothing}
     ${found.length > rowLimit ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
-    ${state.more ? html`<p class="muted">${text.moreLocks}</p>` : nothing}
   `;
 }
 

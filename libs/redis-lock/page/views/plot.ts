@@ -29,6 +29,10 @@ export interface PlotData {
 
 const HEIGHT = 170;
 
+/** How many colours the lines take turns with, and their dash patterns, which distinguish them for colour-blind users. */
+const COLORS = 5;
+const DASHES = [[], [6, 4], [2, 3], [10, 3, 2, 3]];
+
 /** The font of the axes. */
 const FONT = '12px system-ui, sans-serif';
 
@@ -89,11 +93,10 @@ export class PlotElement extends HTMLElement {
           { label: text.time, value: (_, at) => (at === null ? '' : time(at)) },
           ...lines.map(({ label }, index) => ({
             label,
-            stroke: color(`line-${index + 1}`),
+            stroke: color(`line-${(index % COLORS) + 1}`),
             width: 1.75,
-            // Dash patterns distinguish the lines for colour-blind users.
-            dash: [[], [6, 4], [2, 3]][index],
-            points: { size: 5, fill: color(`line-${index + 1}`), filter: loneSamples },
+            dash: DASHES[index % DASHES.length],
+            points: { size: 5, fill: color(`line-${(index % COLORS) + 1}`), filter: loneSamples },
             value: (_: uPlot, value: number | null) => (value === null ? '–' : format(value)),
           })),
         ],

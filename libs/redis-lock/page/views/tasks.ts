@@ -33,7 +33,7 @@ export function tasksView(ui: Ui): TemplateResult {
   const filtered = { label: text.filterTasks, found: found.length, all: tasks.size, findExact: () => exact?.key };
   return html`${heading} ${notes} ${filterBox(ui, filtered)} ${taskTable(found.slice(0, rowLimit), ui)}
   ${found.length === 0 ? placeholder(text.noTaskMatch) : nothing}
-  ${found.length > rowLimit ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
+  ${found.length > rowLimit ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMoreTasks}</button>` : nothing}
   ${setup.taskActions ? nothing : html`<p class="muted hint">${text.tasksReadOnly}</p>`}`;
 }
 

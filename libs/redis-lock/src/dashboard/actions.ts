@@ -4,7 +4,7 @@ import type { Problem, TaskRow } from './frames.js';
 type Pause = NonNullable<TaskRow['pause']>;
 
 /** The body of any POST. */
-export type ActionRequest = ReleaseRequest | CooldownRequest | TaskRequest;
+export type ActionRequest = ReleaseRequest | EndRequest | TaskRequest;
 
 /** The body of a POST that force-releases a lock. */
 export interface ReleaseRequest {
@@ -25,19 +25,21 @@ export interface ReleaseResponse {
 }
 
 /**
- * The body of a POST that ends a cooldown. It isn't a release without a member, because that would take the lock from
- * the next holder.
+ * The body of a POST that ends a cooldown or a hand-off. It isn't a release without a member, because that would take the
+ * lock from the next holder.
  */
-export interface CooldownRequest {
-  readonly action: 'endCooldown';
-  readonly key: string;
-  /** What is left of the cooldown that the page showed, in ms. A later cooldown isn't ended. */
-  readonly restMs: number;
-}
+export type EndRequest =
+  | { readonly action: 'endHandOff'; readonly key: string }
+  | {
+      readonly action: 'endCooldown';
+      readonly key: string;
+      /** What is left of the cooldown that the page showed, in ms. A later cooldown isn't ended. */
+      readonly restMs: number;
+    };
 
-/** The response to a {@link CooldownRequest}. */
-export interface CooldownResponse {
-  /** False if that cooldown was over. */
+/** The response to an {@link EndRequest}. */
+export interface EndResponse {
+  /** False if it was already over. */
   readonly isEnded: boolean;
 }
 

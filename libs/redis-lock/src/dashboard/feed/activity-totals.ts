@@ -62,11 +62,12 @@ function toActivityPoint(at: number, byTemplate: ByTemplate): ActivityPoint {
 function toTemplateRows(points: readonly ByTemplate[]): TemplateRow[] {
   const sums = sumTallies(points.flatMap((point) => [...point]));
   const rows = [...sums].map(([template, tally]) => ({ template, ...toFigures(tally) }));
-  const contention = ({ timedOut, busy, lost, handedOver }: Figures): number => lost + timedOut + busy + handedOver;
+  const contention = ({ timedOut, busy, failed = {}, lost, handedOver }: Figures): number =>
+    Object.values(failed).reduce((sum, count) => sum + count, lost + timedOut + busy + handedOver);
   return rows.sort((one, other) => contention(other) - contention(one) || other.acquired - one.acquired);
 }
 
-export function sumByTemplate(points: readonly Point[]): ByTemplate {
+function sumByTemplate(points: readonly Point[]): ByTemplate {
   return sumTallies(points.flatMap(({ tallies }) => Object.entries(tallies)));
 }
 
@@ -84,6 +85,7 @@ const COUNTS = ['acquired', 'handedOver', 'timedOut', 'busy', 'lost'] as const;
 
 function add(sum: Tally, tally: Tally): void {
   for (const name of COUNTS) sum[name] += tally[name];
+  if (tally.failed) addTo((sum.failed ??= {}), tally.failed);
   addTo(sum.waits, tally.waits);
   addTo(sum.holds, tally.holds);
 }

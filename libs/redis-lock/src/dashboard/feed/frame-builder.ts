@@ -9,7 +9,7 @@ export interface DashboardState {
   readonly more: boolean;
   /** All retained points, the oldest first. An unchanged point is the same object as before. */
   readonly points: readonly ActivityPoint[];
-  readonly summary: Pick<Activity, 'templates' | 'hotKeys'>;
+  readonly summary: Pick<Activity, 'templates' | 'hotKeys' | 'completeSince'>;
   readonly processes: readonly ProcessRow[];
   /** By key. */
   readonly tasks: ReadonlyMap<string, TaskRow>;

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { lockKey, LockUnavailableError, type LockClient } from 'nestjs-redis-lock/core';
 import { hasLongWaits } from '../../../page/data/long-waits.js';
@@ -122,6 +123,34 @@ describe('a page', () => {
       const page = await watched('order:7', 3_000);
       expect(page.open?.waiters.map(({ since }) => since - began)).toEqual([0, 2_000, 4_000]);
       expect(page.locks.get('order:7')?.waitingSince).toBe(began);
+    });
+
+    test.each([
+      [
+        'reports',
+        reporting,
+        [
+          { callers: 1, isFair: true },
+          { callers: 40, otherMembers: { length: 2 } },
+        ],
+      ],
+      ["doesn't report", silent, [{ otherMembers: { length: 3 } }]],
+    ])('and has one row for the callers of a process that %s, except for known fair ones', async (_, process, rows) => {
+      for (let n = 0; n < 3; n++) await silent().acquire('partner', { permits: 3, ttl: '1h' });
+      const [client, since] = [process(), Date.now()];
+      fixture.queue(client, 'partner', [{ permits: 3, fair: true }, ...times(40, { permits: 3 })]);
+      const page = await watched('partner', 11_000);
+      expect(page.open?.waiters).toMatchObject(rows.map((row) => ({ ...row, since })));
+    });
+
+    test('and keeps a fair caller apart from the callers behind a holder of its process', async () => {
+      const client = reporting();
+      fixture.queue(client, 'order:7', [{}, {}, {}, { fair: true }]);
+      const page = await watched('order:7', 3_000);
+      expect(page.open?.waiters).toMatchObject([
+        { callers: 1, isFair: true },
+        { callers: 2, member: '' },
+      ]);
     });
 
     test('and tells the readers of a process from its writers', async () => {
@@ -292,6 +321,42 @@ describe('a page', () => {
     },
   );
 
+  test('counts a renewal once for readers that share their lease, also after the first has left', async () => {
+    const client = reporting();
+    const readers = fixture.queue(client, 'catalog', times(10, { mode: 'read', ttl: '30s' }));
+    await shown();
+    await readers[0]?.release();
+    const { page } = open('catalog');
+    await fixture.pass(21_000);
+    expect(page.open?.events.filter(({ what }) => what === 'renewed').map((event) => event.times)).toEqual([1, 2]);
+  });
+
+  test("has the cause of each failure in a lock's history, but takes a candidate's end for none", async () => {
+    await silent().acquire('order:7', { ttl: '1h' });
+    const client = reporting();
+    const election = client.elect('order:7', { onElected: () => undefined });
+    fixture.queue(client, 'order:7', [{ signal: AbortSignal.abort() }, { wait: 5 }]);
+    await fixture.pass(10);
+    await election.stop();
+    await shown();
+    const { page } = open('order:7');
+    await fixture.pass(1_000);
+    expect(page.open?.events.map(({ what, detail }) => [what, detail])).toEqual([
+      ['timedOut', 'LOCK_ABORTED'],
+      ['timedOut', undefined],
+    ]);
+    expect(page.activity?.templates.map(({ timedOut, failed }) => [timedOut, failed])).toEqual([
+      [1, { LOCK_ABORTED: 1 }],
+    ]);
+  });
+
+  test('counts an idempotent call whose first read the store refuses for good', async () => {
+    const refusal = new LockUnavailableError('pay', 'Redis refuses it', { retryable: false });
+    jest.spyOn(fixture.store.answers, 'read').mockRejectedValueOnce(refusal);
+    await expect(reporting().idempotent('pay', () => 1, { wait: 100 })).rejects.toBe(refusal);
+    expect((await shown()).activity?.templates).toMatchObject([{ failed: { LOCK_UNAVAILABLE: 1 } }]);
+  });
+
   test('has the end of a cooldown once, although another process has ended it and exited', async () => {
     const [holder, operator] = [reporting(), silent()];
     reporting();
@@ -401,6 +466,22 @@ describe('a page', () => {
     await fixture.pass(8_000);
     const { page } = open();
     expect([page.listing, [...page.locks.keys()]]).toEqual(['complete', ['order:7']]);
+  });
+
+  test('leaves nothing of the processes in memory once it has been closed for a while', async () => {
+    await reporting().run('report', () => undefined);
+    feed = new LiveFeed(silent() as never);
+    const { page, leave } = open();
+    await fixture.pass(12_000);
+    const contents = (): string =>
+      inspect(
+        Object.entries(feed).filter(([name]) => name !== 'client'),
+        { depth: 9, maxArrayLength: null },
+      );
+    expect([page.activity?.templates.length, contents().includes('acquired: 1')]).toEqual([1, true]);
+    leave();
+    await fixture.pass(10_000);
+    expect(contents().includes('acquired: 1')).toBe(false);
   });
 
   test('causes no request for reports when it reconnects with the same lock, and keeps its events', async () => {

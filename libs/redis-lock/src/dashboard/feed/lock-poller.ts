@@ -61,7 +61,7 @@ export class LockPoller {
   private readonly found = new Set<string>();
   /** For each contended lock, its callers times the turns that it has missed. */
   private urgency = new Map<string, number>();
-  private stopping: AbortController | undefined;
+  private readonly stopping = new AbortController();
 
   constructor(private readonly deps: LockPollerDeps) {}
 
@@ -71,24 +71,16 @@ export class LockPoller {
   }
 
   start(): void {
-    if (this.stopping) return;
-    this.stopping = new AbortController();
     void this.poll(this.stopping.signal);
   }
 
   stop(): void {
-    this.stopping?.abort();
-    this.stopping = undefined;
-    this.hasScanned = false;
-    this.cursor = undefined;
-    this.failures = 0;
-    this.problem = undefined;
-    this.forget();
+    this.stopping.abort();
   }
 
   /** Takes a lock that was read apart from the scan. Returns its row, if it has one. */
   update(lock: LockDetails): LockRow | undefined {
-    if (this.stopping && !isTaskBookkeeping(lock.key)) this.record([lock]);
+    if (!isTaskBookkeeping(lock.key)) this.record([lock]);
     return this.rows.get(lock.key);
   }
 
@@ -133,7 +125,7 @@ export class LockPoller {
       owedToPages -= commands;
       if (this.cursor === undefined) this.endScan();
       else if (owedToPages <= 0) {
-        const inspected = await this.inspectUrgent(signal);
+        const inspected = await this.inspectUrgent();
         commands += inspected * COMMANDS_PER_INSPECTION;
         if (inspected > 0) owedToPages = MAX_URGENT * COMMANDS_PER_INSPECTION;
       }
@@ -180,7 +172,7 @@ export class LockPoller {
    * Keeps contended locks up to date, however long a full scan takes. They take turns in proportion to their callers.
    * Returns how many it has inspected.
    */
-  private async inspectUrgent(signal: AbortSignal): Promise<number> {
+  private async inspectUrgent(): Promise<number> {
     // A row's waiters may have left, and then no report names its key.
     const listed = [...this.rows.values()].filter(({ waiting }) => waiting > 0);
     const waits = [...listed.map(({ key, waiting }) => [key, waiting] as const), ...this.deps.reportedWaits()];
@@ -193,7 +185,7 @@ export class LockPoller {
     for (const [key] of urgent) this.urgency.delete(key);
     // One unreadable lock must not stop the scan. The next page reveals an outage.
     const locks = await Promise.all(urgent.map(async ([key]) => this.deps.client.inspect(key).catch(() => undefined)));
-    if (!signal.aborted) this.record(locks.filter((lock) => lock !== undefined));
+    this.record(locks.filter((lock) => lock !== undefined));
     return urgent.length;
   }
 

@@ -1,11 +1,12 @@
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import { stripKeyValues } from '../../shared/key-label.js';
 import type { LockHolding } from '../../shared/lock-members.js';
+import { processOf } from '../../shared/process-name.js';
 import { clientOf } from '../../store/layout.js';
 import type { Holder, LockRow } from '../frames.js';
 import { hasAllWaits, type Report } from '../reporting/messages.js';
 import { closestTemplate } from '../templates.js';
-import { isLive, toWaiters, type WaitsByProcess } from './waiters.js';
+import { isCandidate, isLive, reportedFor, type WaitsByProcess } from './waiters.js';
 
 /** How many holders a row names in any case. */
 const FIRST_HOLDERS = 3;
@@ -85,27 +86,26 @@ function describeWaits(
   { waits, reportOf }: RowContext,
 ): Pick<LockRow, 'waiting' | 'mayHaveMore' | 'waitingSince' | 'candidates' | 'waitingProcesses'> {
   const isReported = ({ member }: { member: string }): boolean => waits?.has(clientOf(member)) ?? false;
-  const waiters = toWaiters(lock, waits).filter((waiter) => isLive(waiter) || isReported(waiter));
-  const candidates = waiters.filter(({ isCandidate }) => isCandidate).length;
+  const queued = lock.waiters.filter((waiter) => isLive(waiter) || isReported(waiter));
+  const candidates = queued.filter((waiter) => isCandidate(waiter, reportedFor(waiter, waits)));
+  const others = queued.filter((waiter) => !candidates.includes(waiter) && !isReported(waiter));
   const reported = [...(waits?.values() ?? [])].filter(({ callers }) => callers > 0);
-  const others = waiters.filter((waiter) => waiter.member !== '' && !waiter.isCandidate && !isReported(waiter));
   const callers = reported.reduce((sum, each) => sum + each.callers, 0);
   // The store names only the first waiters. The rest may be the reported callers, or further candidates of an election.
   const unnamed = lock.waiting - lock.waiters.length;
-  const waiting = others.length + Math.max(callers, candidates > 0 && others.length === 0 ? 0 : unnamed);
+  const waiting = others.length + Math.max(callers, candidates.length > 0 && others.length === 0 ? 0 : unnamed);
   const mayHaveMore =
     others.length + unnamed > 0 ||
-    [...lock.holders, ...waiters.filter(({ isCandidate }) => isCandidate)].some(
-      (each) => !isReported(each) && !hasAllWaits(reportOf(clientOf(each.member))),
-    );
-  const since = Math.min(...waiters.filter(({ isCandidate }) => !isCandidate).map((each) => each.since));
-  const processes = new Map(waiters.map(({ host, pid }) => [`${host} ${pid}`, { host, pid }]));
+    [...lock.holders, ...candidates].some((each) => !isReported(each) && !hasAllWaits(reportOf(clientOf(each.member))));
+  const since = Math.min(...[...reported, ...others].map((each) => each.since));
+  const all = [...queued, ...[...(waits?.keys() ?? [])].map((id) => processOf(`${id}#0`))];
+  const processes = new Map(all.map(({ host, pid }) => [`${host} ${pid}`, { host, pid }]));
   return {
     waiting,
     waitingProcesses: [...processes.values()],
     ...(mayHaveMore && { mayHaveMore }),
     ...(Number.isFinite(since) && { waitingSince: since }),
-    ...(candidates > 0 && { candidates }),
+    ...(candidates.length > 0 && { candidates: candidates.length }),
   };
 }
 

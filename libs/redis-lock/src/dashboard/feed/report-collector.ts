@@ -7,17 +7,14 @@ import {
   LAST_REPORT_CHANNEL,
   MAX_KEYS,
   POINT_MS,
-  parseMessage,
   type Point,
   type ReportRequest,
   type Report,
   type Waits,
 } from '../reporting/messages.js';
-import { TASK_PREFIX } from '../../client/tasks/data/task-keys.js';
 import { mergeHotKeys, recentWaits } from '../reporting/hot-key-log.js';
-import { sumByTemplate } from './activity-totals.js';
-import { toProcessRows } from './process-rows.js';
-import { mergeTaskRows } from './task-rows.js';
+import { parseMessage } from '../reporting/parse-message.js';
+import { ReportedPoints } from './reported-points.js';
 
 /** The shortest time between two requests, in ms. */
 const MIN_POLL_MS = 1_000;
@@ -31,14 +28,22 @@ const MIN_EXPIRY_MS = 3_000;
 /** How far before a request the points of its reports may still be incomplete, in ms. A process's clock may be behind. */
 const OVERLAP_MS = 3 * POINT_MS;
 
+/**
+ * How many processes are asked for their history at a time. With 20 busy templates, each history has 0.5 MB, and by
+ * default Redis disconnects a subscriber that is 32 MB behind.
+ */
+const MAX_HISTORIES = 10;
+
+/** Processes of 5.1 can only be asked all at once. More than this many aren't asked. */
+const MAX_HISTORIES_AT_ONCE = 50;
+
 /** What one process has reported. */
 interface ProcessEntry {
   report: Report;
   at: number;
-  /** By start time. */
-  readonly points: Map<number, Point>;
-  /** Its points that began later may be missing or incomplete. */
-  readonly completeUntil: number;
+  readonly points: ReportedPoints;
+  /** When it was last asked for its history. */
+  askedAt: number;
 }
 
 /** Polls all processes over pub/sub for reports on their locks, and keeps the latest ones. */
@@ -52,7 +57,10 @@ export class ReportCollector {
   private readonly otherCollectors = new Map<string, number>();
   /** The locks whose events are requested, with the time when each was last open. */
   private readonly recentKeys = new Map<string, number>();
-  private lastRequest = { at: 0, after: 0 };
+  /** The last request to all processes. */
+  private lastRequest = { at: 0, after: 0, keys: [] as readonly string[] };
+  /** When the subscription last opened. A process that exited before then may have taken its history with it. */
+  private openedAt: number | undefined;
   private subscription: PeerSubscription | undefined;
   private pollTimer: NodeJS.Timeout | undefined;
   /** The delay of that timer. If processes have closed since it was set, it's longer than {@link pollMs}. */
@@ -66,16 +74,19 @@ export class ReportCollector {
   constructor(
     private readonly channel: string,
     private readonly peers: LockPeers | undefined,
-    private readonly reportLocally: ((request: ReportRequest) => Report) | undefined,
+    private readonly reportLocally: ((after: number, keys: readonly string[]) => Report) | undefined,
     private readonly openKeys: () => readonly string[],
   ) {}
 
   start(): void {
-    this.requestReports(0);
-    this.isPubSubRefused = false;
-    this.subscription ??= this.peers?.listen([this.channel, BROADCAST_CHANNEL, LAST_REPORT_CHANNEL], {
+    this.lastRequest.at = Date.now();
+    this.requestReports();
+    this.subscription = this.peers?.listen([this.channel, BROADCAST_CHANNEL, LAST_REPORT_CHANNEL], {
       heard: (message) => this.onMessage(message),
-      opened: () => this.requestReports(0),
+      opened: () => {
+        this.openedAt = Date.now();
+        this.requestReports();
+      },
       refused: () => (this.isPubSubRefused = true),
     });
     this.schedulePoll();
@@ -83,12 +94,7 @@ export class ReportCollector {
 
   async stop(): Promise<void> {
     clearTimeout(this.pollTimer);
-    const { subscription } = this;
-    [this.pollTimer, this.subscription] = [undefined, undefined];
-    this.byProcess.clear();
-    this.recentKeys.clear();
-    this.waits = new Map();
-    await subscription?.close();
+    await this.subscription?.close();
   }
 
   private schedulePoll(): void {
@@ -110,9 +116,15 @@ export class ReportCollector {
     return MIN_EXPIRY_MS + 2 * Math.max(this.pollMs, this.delayMs);
   }
 
-  /** Up to when the points of all live processes are known. After an outage, that's its beginning. */
-  private get completeUntil(): number {
-    return Math.min(Date.now() - OVERLAP_MS, ...this.liveEntries.map(({ completeUntil }) => completeUntil));
+  /** Since when no process is known to be missing from the activity; undefined if others haven't been able to report. */
+  get completeSince(): number | undefined {
+    const { openedAt, expiryMs } = this;
+    if (openedAt === undefined) return undefined;
+    return this.byProcess.values().reduce((since, entry) => {
+      // A process that has fallen silent has crashed by the time it expires, or can't reach Redis.
+      const isSilent = !entry.report.isLast && !isLive(entry, expiryMs);
+      return Math.max(since, isSilent ? entry.at + expiryMs : (entry.points.missingUntil ?? 0));
+    }, openedAt);
   }
 
   private get liveEntries(): ProcessEntry[] {
@@ -125,22 +137,40 @@ export class ReportCollector {
     if (!this.recentKeys.has(key)) this.requestReports();
   }
 
-  /**
-   * Requests a report from every process.
-   * @param after includes only the points that began later, in ms since the epoch.
-   */
-  private requestReports(after = this.completeUntil): void {
+  /** Asks the next few processes whose earlier points are missing for all of their points. Call it regularly. */
+  requestHistories(): void {
+    const live = this.liveEntries;
+    const canAsk = live.filter(isOfRelease51).length <= MAX_HISTORIES_AT_ONCE;
+    const lacking = live.filter((entry) => entry.points.missingUntil && (canAsk || !isOfRelease51(entry)));
+    const due = lacking.filter(({ askedAt }) => Date.now() - askedAt > MIN_EXPIRY_MS);
+    const room = Math.max(0, MAX_HISTORIES - (lacking.length - due.length));
+    const next = due.sort((one, other) => one.askedAt - other.askedAt).slice(0, room);
+    if (next.length === 0) return;
+    const includesOld = next.some(isOfRelease51);
+    for (const entry of [...next, ...(includesOld ? due.filter(isOfRelease51) : [])]) entry.askedAt = Date.now();
+    const historyOf = next.map(({ report }) => report.id);
+    this.send({ historyOf, after: includesOld ? 0 : undefined, keys: this.lastRequest.keys });
+  }
+
+  /** Requests a report from every process, with the points that are new since the last request. */
+  private requestReports(): void {
     const open = this.openKeys();
     for (const key of open) this.recentKeys.set(key, Date.now());
     for (const [key, at] of this.recentKeys) if (Date.now() - at > 2 * this.expiryMs) this.recentKeys.delete(key);
     const keys = [...new Set([...open, ...this.recentKeys.keys()])].slice(0, MAX_KEYS);
-    const request: ReportRequest = { ask: this.channel, after, keys };
-    this.lastRequest = { at: Date.now(), after };
-    if (this.reportLocally) this.addReport(this.reportLocally(request));
-    this.peers?.say(BROADCAST_CHANNEL, JSON.stringify(request)).catch(() => undefined);
-    for (const [id, { at }] of this.byProcess) if (Date.now() - at > KEEP_POINTS_MS) this.byProcess.delete(id);
+    const after = this.lastRequest.at - OVERLAP_MS;
+    this.lastRequest = { at: Date.now(), after, keys };
+    // This process can't be asked for its history without pub/sub, so its first report has all of it.
+    if (this.reportLocally) this.addReport(this.reportLocally(this.byProcess.size === 0 ? 0 : after, keys));
+    this.send({ after, keys });
+    const keepMs = KEEP_POINTS_MS + this.expiryMs;
+    for (const [id, { at }] of this.byProcess) if (Date.now() - at > keepMs) this.byProcess.delete(id);
     // Reports expire even if no other arrives.
     this.waits = groupWaitsByKey(this.reports);
+  }
+
+  private send(request: Omit<ReportRequest, 'ask'>): void {
+    this.peers?.say(BROADCAST_CHANNEL, JSON.stringify({ ask: this.channel, ...request })).catch(() => undefined);
   }
 
   /** The latest report of each live process. */
@@ -156,7 +186,7 @@ export class ReportCollector {
 
   /** Every process's point that starts at this time, including processes that are gone. */
   pointsAt(at: number): Point[] {
-    return [...this.byProcess.values()].flatMap(({ points }) => points.get(at) ?? []);
+    return [...this.byProcess.values()].flatMap(({ points }) => points.at(at) ?? []);
   }
 
   /** The keys that callers have waited for most, including the callers of processes that are gone. */
@@ -184,32 +214,32 @@ export class ReportCollector {
   }
 
   private onMessage(message: string): void {
-    const parsed = parseMessage(message);
-    if (!parsed) return;
-    if ('ask' in parsed) {
-      if (parsed.ask !== this.channel) this.otherCollectors.set(parsed.ask, Date.now());
-    } else if (isValidReport(parsed)) this.addReport(parsed);
+    const { request, report } = parseMessage(message);
+    if (request && request.ask !== this.channel) this.otherCollectors.set(request.ask, Date.now());
+    if (report) this.addReport(report);
   }
 
   private addReport(report: Report): void {
     const entry = this.byProcess.get(report.id);
     // With Redlock, an earlier report can arrive later, through another server.
     if (entry?.report.isLast) return;
-    const points = entry?.points ?? new Map<number, Point>();
-    for (const point of report.points) points.set(point.at, point);
-    for (const at of points.keys()) if (at < Date.now() - KEEP_POINTS_MS) points.delete(at);
-    // If this process has missed requests, the last one may not have reached back far enough. The next one will.
-    const before = entry?.completeUntil ?? (Number(report.since) || 0) - POINT_MS;
-    const completeUntil = this.lastRequest.after <= Math.max(0, before) ? this.lastRequest.at - OVERLAP_MS : before;
+    const { points = new ReportedPoints(report.since), askedAt = 0, at = Date.now() } = entry ?? {};
+    // A report of 5.1 doesn't say which request it answers.
+    const { after = report.isLast || askedAt >= at ? 0 : this.lastRequest.after } = report;
+    points.add(report.points, after, this.lastRequest.at - OVERLAP_MS);
     // A last report answers no request, so it has no events.
     const events = report.isLast && entry ? entry.report.events : report.events;
-    this.byProcess.set(report.id, { report: { ...report, events }, at: Date.now(), points, completeUntil });
+    this.byProcess.set(report.id, { report: { ...report, events }, at: Date.now(), points, askedAt });
     this.waits = groupWaitsByKey(this.reports);
   }
 }
 
 function isLive({ report, at }: ProcessEntry, expiryMs: number): boolean {
   return !report.isLast && Date.now() - at < expiryMs;
+}
+
+function isOfRelease51({ report }: ProcessEntry): boolean {
+  return report.after === undefined;
 }
 
 function groupWaitsByKey(reports: readonly Report[]): Map<string, Map<string, Waits>> {
@@ -219,23 +249,4 @@ function groupWaitsByKey(reports: readonly Report[]): Map<string, Map<string, Wa
     byKey.getOrInsertComputed(each.key, () => new Map()).set(id, each);
   }
   return byKey;
-}
-
-/**
- * Whether a page can show a report. Any Redis client may publish anything, and one bad report must not break the rest.
- */
-function isValidReport(report: Report): boolean {
-  try {
-    JSON.stringify([
-      toProcessRows(new Map(), [report]),
-      mergeTaskRows(new Map(), [report]),
-      mergeHotKeys(report.hotKeys.flatMap(recentWaits)),
-    ]);
-    sumByTemplate(report.points);
-    if (!report.waits.every(({ shares = [] }) => shares.every(({ since }) => typeof since === 'number'))) return false;
-    if (!report.tasks.every(({ key }) => key.startsWith(TASK_PREFIX))) return false;
-    return Object.values(report.events).every((events) => events.every(({ at }) => typeof at === 'number'));
-  } catch {
-    return false;
-  }
 }

@@ -87,17 +87,6 @@ describe('TaskPoller', () => {
     expect([[...watch.rows.keys()], store.scans]).toEqual([['scheduler:new'], 1]);
   });
 
-  test('starts over after a long time with no page open, but not when a page reconnects', async () => {
-    const { store, keepOpen } = setUp(100);
-    await keepOpen(1);
-    jest.advanceTimersByTime(3_000);
-    await keepOpen(1);
-    expect(store).toMatchObject({ reads: 120, scans: 1 });
-    jest.advanceTimersByTime(15_000);
-    await keepOpen(1);
-    expect(store).toMatchObject({ reads: 220, scans: 2 });
-  });
-
   test('reports the error until the store is back', async () => {
     const { store, watch, keepOpen } = setUp(1);
     store.isDown = true;

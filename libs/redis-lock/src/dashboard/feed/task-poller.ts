@@ -19,9 +19,6 @@ const SCAN_EVERY_MS = 30_000;
 /** A scan covers the whole database, so the pause after it is this many times as long as the scan took. */
 const SCAN_PAUSE_FACTOR = 100;
 
-/** How long rows are kept after the last page closes, in ms. A page reconnects whenever it opens or leaves a lock. */
-const CACHE_MS = 10_000;
-
 export interface TaskPollerDeps {
   readonly control: Pick<TaskControl, 'keepsRecords' | 'names' | 'describe'>;
   /** The keys of the tasks that processes report, which may be newer than the last scan. */
@@ -44,7 +41,6 @@ export class TaskPoller {
   private isReading = false;
   private scanAt = -Infinity;
   private roundAt = -Infinity;
-  private refreshedAt = -Infinity;
 
   constructor(private readonly deps: TaskPollerDeps) {}
 
@@ -60,11 +56,7 @@ export class TaskPoller {
 
   /** Reads what is due, if anything. Call it often while a page is open. Never rejects. */
   async refresh(): Promise<void> {
-    const idleMs = time.now() - this.refreshedAt;
-    this.refreshedAt = time.now();
-    if (this.isReading || !this.deps.control.keepsRecords) return;
-    if (idleMs > CACHE_MS) this.reset();
-    if (time.now() < this.roundAt) return;
+    if (this.isReading || !this.deps.control.keepsRecords || time.now() < this.roundAt) return;
     this.isReading = true;
     try {
       await this.round();
@@ -80,13 +72,6 @@ export class TaskPoller {
   /** Reads a task at once, because an action has just changed it. If that fails, a later round reads it. */
   async reload(name: string): Promise<void> {
     if (this.deps.control.keepsRecords) await this.read([taskKey(name)]).catch(() => undefined);
-  }
-
-  private reset(): void {
-    this.rows.clear();
-    this.readAt.clear();
-    this.hasRead = false;
-    this.scanAt = this.roundAt = -Infinity;
   }
 
   private async round(): Promise<void> {

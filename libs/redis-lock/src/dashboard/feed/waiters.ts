@@ -9,39 +9,55 @@ import type { Callers, Waits } from '../reporting/messages.js';
 /** The callers that wait for a lock, by process, as far as it's reported. */
 export type WaitsByProcess = ReadonlyMap<string, Waits> | undefined;
 
-/** The members in the store's queue, then the reported callers that it doesn't name, such as those behind a local holder. */
+/**
+ * The rows of a lock's queue. A fair caller has a member of its own. The other callers of a process that want the same
+ * permits share all of their members, and the removal of any one fails them all, so they are a single row.
+ *
+ * The reported callers that have no member, such as those behind a local holder, come last.
+ */
 export function toWaiters({ kind, waiters }: LockDetails, waits: WaitsByProcess): Waiter[] {
-  const callersOf = ({ member, permits }: LockWaiter): Callers | undefined => {
-    const reported = waits?.get(clientOf(member));
-    return reported?.shares ? reported.shares.find((share) => share.permits === permits) : reported;
-  };
-  const membersOf = Map.groupBy(waiters, callersOf);
-  const queued = waiters.map((waiter) => toWaiter(waiter, callersOf(waiter), membersOf.get(callersOf(waiter)) ?? []));
-  const local = [...(waits ?? [])].flatMap(([id, reported]) =>
-    (reported.shares ?? [reported])
-      .filter((group) => group.callers > 0 && !membersOf.has(group))
-      .map(({ callers, since, permits }): Waiter => {
-        const mode = modeOf(permits ? { permits, limit: kind === 'readWrite' ? READER.limit : permits } : undefined);
-        return { member: '', ...processOf(`${id}#0`), since, mode, callers, ...(permits && { permits }) };
-      }),
+  const isFair = (waiter: LockWaiter): boolean => reportedFor(waiter, waits)?.fair?.includes(waiter.member) ?? false;
+  const rowId = (client: string, permits: number | undefined): string => `${client} ${permits}`;
+  const rows = Map.groupBy(waiters, (waiter) =>
+    isFair(waiter) ? waiter.member : rowId(clientOf(waiter.member), waiter.permits),
+  ) as Map<string, [LockWaiter, ...LockWaiter[]]>;
+  const queued = [...rows].map(([id, [first, ...others]]): Waiter => {
+    if (isFair(first)) return { ...first, callers: 1, isFair: true };
+    const reported = ordinaryOf(reportedFor(first, waits));
+    const row = { ...first, id, ...(others.length > 0 && { otherMembers: others.map(({ member }) => member) }) };
+    if ([first, ...others].every((waiter) => isCandidate(waiter, reported))) return { ...row, isCandidate: true };
+    // The store knows only when a member has joined its queue. A member outlasts callers that time out, and a process
+    // queues a new one after each of its turns.
+    return reported ? { ...row, since: reported.since, callers: reported.callers } : row;
+  });
+  const local = [...(waits ?? [])].flatMap(([id, all]) =>
+    (all.shares ?? [all]).flatMap((group): Waiter[] => {
+      const { permits } = group;
+      const { callers = 0, since = 0 } = ordinaryOf(group) ?? {};
+      if (callers === 0 || rows.has(rowId(id, permits))) return [];
+      const mode = modeOf(permits ? { permits, limit: kind === 'readWrite' ? READER.limit : permits } : undefined);
+      return [{ member: '', ...processOf(`${id}#0`), since, mode, callers, ...(permits && { permits }) }];
+    }),
   );
   return [...queued, ...local];
 }
 
+/** What a member's process has reported about its callers that want the same permits. */
+export function reportedFor({ member, permits }: LockWaiter, waits: WaitsByProcess): Callers | undefined {
+  const reported = waits?.get(clientOf(member));
+  return reported?.shares ? reported.shares.find((share) => share.permits === permits) : reported;
+}
+
+/** A member's name tells only for whom it was made. Its process knows whom it stands for now. */
+export function isCandidate({ member }: LockWaiter, reported: Callers | undefined): boolean {
+  return reported ? reported.callers === 0 : isCandidateMember(member);
+}
+
 /** A waiter that isn't subscribed has died in the queue. */
-export function isLive({ listening }: Waiter): boolean {
+export function isLive({ listening }: LockWaiter): boolean {
   return listening !== false;
 }
 
-/**
- * The store knows only when a member has joined its queue. A member outlasts callers that time out, and a process queues
- * a new one after each of its turns. So the report, if there is one, says how many callers wait and since when.
- * @param members all members that stand for the reported callers.
- */
-function toWaiter(waiter: LockWaiter, reported: Callers | undefined, members: readonly LockWaiter[]): Waiter {
-  // A member's name tells only for whom it was made. Its process knows whom it stands for now.
-  if (reported ? reported.callers === 0 : isCandidateMember(waiter.member)) return { ...waiter, isCandidate: true };
-  if (!reported) return waiter;
-  const since = waiter === members[0] ? reported.since : Math.max(reported.since, waiter.since);
-  return { ...waiter, since, ...(members.length === 1 && { callers: reported.callers }) };
+function ordinaryOf(reported: Callers | undefined): Callers | undefined {
+  return reported?.fair ? reported.ordinary : reported;
 }

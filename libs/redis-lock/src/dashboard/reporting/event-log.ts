@@ -46,7 +46,7 @@ export class EventLog {
 
   private addTo(events: LockEvent[], { key: _, ...event }: LoggedEvent): void {
     const last = events.at(-1);
-    const isRepeated = last?.what === event.what && COLLAPSED.has(event.what);
+    const isRepeated = last?.what === event.what && last.detail === event.detail && COLLAPSED.has(event.what);
     if (isRepeated) events.pop();
     events.push({ ...this.where, ...event, times: isRepeated ? last.times + 1 : 1 });
     if (events.length > MAX_PER_KEY) events.shift();

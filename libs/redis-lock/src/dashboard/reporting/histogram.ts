@@ -13,8 +13,9 @@ export function record(histogram: Histogram, ms: number): void {
   histogram[bucket] = (histogram[bucket] ?? 0) + 1;
 }
 
-export function addTo(sum: Histogram, other: Histogram): void {
-  for (const [bucket, count] of Object.entries(other)) sum[Number(bucket)] = (sum[Number(bucket)] ?? 0) + count;
+/** Adds up counts by name, such as the buckets of two histograms. */
+export function addTo(sum: Record<string, number>, other: Readonly<Record<string, number>>): void {
+  for (const name of Object.keys(other)) sum[name] = (sum[name] ?? 0) + (other[name] ?? 0);
 }
 
 /** Returns undefined if the histogram is empty. */

@@ -1,13 +1,13 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock/core';
 import { MemoryFixture } from '../../../../../test/support/fixtures/memory-fixture.js';
-import { endShownCooldown } from './lock-actions.js';
+import { endShown } from './lock-actions.js';
 
 const fixture = MemoryFixture.use();
 
 describe('the end of a cooldown', () => {
-  const end = async (client: LockClient, restMs = 60_000): ReturnType<typeof endShownCooldown> =>
-    endShownCooldown(client as never, { action: 'endCooldown', key: 'report', restMs }, 'ann');
+  const end = async (client: LockClient, restMs = 60_000): ReturnType<typeof endShown> =>
+    endShown(client as never, { action: 'endCooldown', key: 'report', restMs }, 'ann');
 
   async function inCooldown(minHold = 60_000): Promise<LockClient> {
     const { client } = fixture.client({ store: fixture.store });
@@ -71,5 +71,41 @@ describe('the end of a cooldown', () => {
     jest.spyOn(fixture.store, 'release').mockResolvedValueOnce({ status: 'lost' });
     await expect(end(client)).rejects.toMatchObject({ status: 400 });
     expect(fixture.warnings).toEqual([]);
+  });
+});
+
+describe('the end of a hand-off', () => {
+  const end = async (client: LockClient): ReturnType<typeof endShown> =>
+    endShown(client as never, { action: 'endHandOff', key: 'report' }, 'ann');
+
+  async function handedOff(): Promise<{ client: LockClient; text: string }> {
+    const { client } = fixture.client({ store: fixture.store });
+    return { client, text: await client.run('report', (lock) => lock.serialize({ keep: '1m' })) };
+  }
+
+  test('passes the lock to a waiter at once, and a late join is refused', async () => {
+    const { client, text } = await handedOff();
+    const next = fixture.queue(client, 'report', [{}]);
+    await fixture.pass(10);
+    expect(await end(client)).toEqual({ isEnded: true });
+    await fixture.pass(1);
+    expect(next.map(({ held }) => held)).toEqual([true]);
+    await expect(client.join(text)).rejects.toMatchObject({ code: 'LOCK_LOST' });
+  });
+
+  test('spares a process that has just joined', async () => {
+    const { client, text } = await handedOff();
+    await using joined = await client.join(text);
+    expect([await end(client), joined.held, (await client.inspect('report')).holders.length]).toEqual([
+      { isEnded: false },
+      true,
+      1,
+    ]);
+  });
+
+  test("is refused if the store can't do it", async () => {
+    const { client } = await handedOff();
+    jest.spyOn(fixture.store, 'release').mockResolvedValueOnce({ status: 'lost' });
+    await expect(end(client)).rejects.toMatchObject({ status: 400 });
   });
 });

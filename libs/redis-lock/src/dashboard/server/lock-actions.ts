@@ -1,10 +1,12 @@
 import { coreOf } from '../../client/core-of.js';
 import { endCooldown } from '../../client/inspecting/end-cooldown.js';
+import { endHandOff } from '../../client/inspecting/end-hand-off.js';
 import type { LockClient } from '../../client/lock-client.js';
-import type { CooldownRequest, CooldownResponse, ReleaseRequest, ReleaseResponse } from '../actions.js';
+import type { EndRequest, EndResponse, ReleaseRequest, ReleaseResponse } from '../actions.js';
 import { HttpError } from './requests.js';
 
-const CANT_SHORTEN = 'The store can\'t end just this cooldown. Use "forceRelease", which also removes any holders.';
+const UNSUPPORTED =
+  'The store can\'t end just this cooldown or hand-off. Use "forceRelease", which also removes any holders.';
 
 /** Removes the holder or waiter that the page has shown. */
 export async function release(
@@ -20,16 +22,15 @@ export async function release(
 }
 
 /**
- * Ends the cooldown that the page has shown.
+ * Ends the cooldown or the hand-off that the page has shown.
  * @throws HttpError if the store can't do that.
  */
-export async function endShownCooldown(
-  client: LockClient,
-  { key, restMs }: CooldownRequest,
-  by: string,
-): Promise<CooldownResponse> {
+export async function endShown(client: LockClient, request: EndRequest, by: string): Promise<EndResponse> {
   const core = coreOf(client);
-  const outcome = await endCooldown(core, core.checkKey(key), Date.now() + restMs, by);
-  if (outcome === 'unsupported') throw new HttpError(400, CANT_SHORTEN);
+  const key = core.checkKey(request.key);
+  const outcome = await (request.action === 'endHandOff'
+    ? endHandOff(core, key, by)
+    : endCooldown(core, key, Date.now() + request.restMs, by));
+  if (outcome === 'unsupported') throw new HttpError(400, UNSUPPORTED);
   return { isEnded: outcome === 'ended' };
 }

@@ -55,6 +55,9 @@ export async function readAction(request: IncomingMessage, parsed: unknown): Pro
     case 'endCooldown':
       if (typeof key === 'string' && typeof restMs === 'number') return { action, key, restMs };
       throw new HttpError(400, 'The body must have "key" as a string, and "restMs" as a number.');
+    case 'endHandOff':
+      if (typeof key === 'string') return { action, key };
+      throw new HttpError(400, 'The body must have "key" as a string.');
     case 'run':
       if (typeof task === 'string' && (tick === undefined || typeof tick === 'number')) return { action, task, tick };
       throw new HttpError(400, 'The body must have "task" as a string, and optionally "tick" as a number.');
@@ -65,7 +68,10 @@ export async function readAction(request: IncomingMessage, parsed: unknown): Pro
       if (typeof task === 'string') return { action, task, seen: readSeen(seen) };
       throw new HttpError(400, 'The body must have "task" as a string.');
     default:
-      throw new HttpError(400, 'The body must have "action": "release", "endCooldown", "run", "pause" or "resume".');
+      throw new HttpError(
+        400,
+        'The body must have "action": "release", "endCooldown", "endHandOff", "run", "pause" or "resume".',
+      );
   }
 }
 

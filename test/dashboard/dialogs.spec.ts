@@ -1,0 +1,139 @@
+import { afterEach, describe, expect, test } from '@jest/globals';
+import type { LockClient, LockDetails } from 'nestjs-redis-lock/core';
+import { age } from '../../libs/redis-lock/page/texts/format.js';
+import { coreOf } from '../../libs/redis-lock/src/client/core-of.js';
+import { randomOf } from '../../testkit/campaign/plan.ts';
+import { SEED } from '../support/assertions/seed.js';
+import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
+import { KEYS, RandomApp, SEMAPHORES } from './support/random-app.js';
+import { TextPage, type Button } from './support/text-page.js';
+
+/** Long enough for a round of reports, and for the page to read its lock after that. */
+const SETTLE_MS = 2_100;
+
+/** Something that has happened to a caller. */
+interface Outcome {
+  readonly what: 'acquired' | 'refused' | 'lost';
+  readonly key: string;
+  readonly process: string;
+  readonly waitedMs?: number;
+}
+
+/** The page of one lock. */
+interface Visit {
+  readonly before: LockDetails;
+  readonly isWaitedFor: boolean;
+  readonly buttons: readonly Button[];
+  /** Clicks one of these buttons, and confirms its dialog. */
+  readonly act: (buttons: readonly Button[]) => Promise<Effect>;
+}
+
+/** What a row and its dialog have said, and what has then happened. */
+interface Effect {
+  readonly row: string;
+  readonly text: string;
+  /** The process of that row. */
+  readonly process: string | undefined;
+  readonly hit: readonly Outcome[];
+  readonly hasEntered: boolean;
+  readonly after: LockDetails;
+}
+
+describe("The dashboard's dialogs", () => {
+  const fixture = VirtualFixture.use();
+  afterEach(() => TextPage.restoreGlobals());
+
+  function openPage(): TextPage {
+    const page = new TextPage(fixture.client());
+    fixture.closeLater(() => page.close());
+    return page;
+  }
+
+  function watch(clients: readonly LockClient[]): Outcome[] {
+    const outcomes: Outcome[] = [];
+    for (const client of clients) {
+      const process = coreOf(client).engine.instance;
+      for (const what of ['acquired', 'refused', 'lost'] as const)
+        client.events.on(what, (event: { key: string }) => void outcomes.push({ ...event, what, process }));
+    }
+    return outcomes;
+  }
+
+  /** Piles up random callers, and yields the pages of random locks once they are up to date. */
+  async function* randomPages(processes: number): AsyncGenerator<Visit> {
+    const app = new RandomApp(fixture, randomOf(SEED * 100 + processes), processes, '1h');
+    const [page, outcomes, [client]] = [openPage(), watch(app.live), app.live as [LockClient]];
+    for (let round = 0; round < 40; round++) {
+      if (round % 10 === 0) await app.pileUp();
+      const key = app.pick(KEYS);
+      page.open(key);
+      await fixture.sleep(SETTLE_MS);
+      const before = await client.inspect(key);
+      const act = async (buttons: readonly Button[]): Promise<Effect> => {
+        const button = app.pick(buttons);
+        button.click();
+        const { text, confirm } = page.dialog;
+        outcomes.length = page.posted.length = 0;
+        confirm();
+        await fixture.sleep(100);
+        const own = outcomes.filter((outcome) => outcome.key === key);
+        const hit = own.filter(({ what }) => what !== 'acquired');
+        const process = page.posted[0]?.member?.split('#')[0];
+        return {
+          row: button.row,
+          text,
+          process,
+          hit,
+          hasEntered: hit.length < own.length,
+          after: await client.inspect(key),
+        };
+      };
+      yield { before, isWaitedFor: (page.state.open?.waiting ?? 0) > 0, buttons: page.buttons, act };
+    }
+  }
+
+  describe.each([2, 5])('on random locks of %i processes', (processes) => {
+    test('name the callers that a removal fails, as their row does', async () => {
+      expect.hasAssertions();
+      for await (const { buttons, act } of randomPages(processes)) {
+        const offered = buttons.filter(({ label }) => label === 'Remove…');
+        if (offered.length === 0) continue;
+        const { row, text, process, hit } = await act(offered);
+        const named = Number(/(\d+) callers?\./.exec(text)?.[1] ?? 1);
+        expect({ text, hit }).toMatchObject({ text, hit: Array(named).fill({ what: 'refused', process }) });
+        const longestMs = Math.max(...hit.map(({ waitedMs = 0 }) => waitedMs));
+        const ages = [-500, 0, 500].map((ms) => age(longestMs + ms)).join('|');
+        expect(row).toMatch(new RegExp(` ${named} callers? \\D*(${ages}) since`));
+      }
+    });
+
+    test('name the callers that lose their lock in a release, and say whether another gets it', async () => {
+      expect.hasAssertions();
+      for await (const { before, isWaitedFor, buttons, act } of randomPages(processes)) {
+        const offered = buttons.filter(({ label }) => label === 'Release…');
+        if (offered.length === 0) continue;
+        const { text, process, hit, hasEntered, after } = await act(offered);
+        const named = text.startsWith('End') ? 0 : Number(/(\d+) readers of that/.exec(text)?.[1] ?? 1);
+        expect({ text, hit }).toMatchObject({ text, hit: Array(named).fill({ what: 'lost', process }) });
+        const kept = before.holders.filter(({ member }) => after.holders.some((each) => each.member === member));
+        const promised = {
+          ...(/gets (it|the lock) at once[.,](?! unless)/.test(text) && { hasEntered: isWaitedFor, kept: [] }),
+          ...(text.includes('gets it yet') && { hasEntered: false }),
+        };
+        expect({ text, hasEntered, kept }).toMatchObject({ text, ...promised });
+        const size = SEMAPHORES[before.key];
+        if (size === undefined || named === 0) continue;
+        const free = kept.reduce((left, { permits }) => left - permits, size - (before.restingPermits ?? 0));
+        expect(text).toMatch(new RegExp(`so that ${free} (is|are) free`));
+      }
+    });
+
+    test('offer a release for each holder, cooldown and hand-off', async () => {
+      for await (const { before, buttons } of randomPages(processes)) {
+        const { key, holders, restMs, handedOff } = before;
+        const offered = buttons.filter(({ label }) => label === 'Release…');
+        expect([key, offered.length]).toEqual([key, holders.length + Number(restMs !== undefined || handedOff)]);
+      }
+    });
+  });
+});
