@@ -3,8 +3,9 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import type { News } from '../../apps/flash-sale/src/page/reports.js';
+import type { DemoState, News } from '../../apps/flash-sale/src/page/reports.js';
 import type { Cleanup } from '../../testkit/cleanup.ts';
+import type { SaleNode } from '../../testkit/sale/node.ts';
 
 /** Performs or starts an action, and returns a message for the user. */
 export type Action = (detail: string) => string | Promise<string>;
@@ -14,7 +15,7 @@ export const measuring = 'The demo is measuring: the buttons work as soon as it 
 const keptNews = 8;
 
 /**
- * The HTTP server to which the nodes forward button clicks from the sale's page, and from which they read its news. Only
+ * The HTTP server to which the nodes forward button clicks from the sale's page, and from which they read its state. Only
  * the nodes know its random path, so pages on other sites can't trigger actions.
  */
 export class Control {
@@ -22,6 +23,8 @@ export class Control {
   #path = `/${randomUUID()}`;
   /** The actions, keyed by the names that the page uses. */
   actions: Record<string, Action> = {};
+  /** The nodes that the page shows. */
+  nodes: readonly SaleNode[] = [];
   /** The latest news, oldest first. */
   #news: News[] = [];
 
@@ -48,7 +51,9 @@ export class Control {
   async #answer(request: IncomingMessage, response: ServerResponse) {
     if (request.url !== this.#path) return void response.writeHead(404).end();
     const message = request.method === 'POST' ? await this.#perform(request) : undefined;
-    response.setHeader('content-type', 'application/json').end(JSON.stringify({ message, news: this.#news }));
+    const deadNodes = this.nodes.filter(({ pid }) => pid === undefined).map(({ name }) => name);
+    const state: DemoState = { news: this.#news, deadNodes };
+    response.setHeader('content-type', 'application/json').end(JSON.stringify({ message, ...state }));
   }
 
   async #perform(request: IncomingMessage) {

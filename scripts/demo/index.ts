@@ -97,6 +97,7 @@ async function run() {
   const results = { unprotected: bare.sales, protected: sales, speed, ...watched };
   if (staysOpen) {
     await showApiExamples(where);
+    control.nodes = where.nodes.all;
     control.actions = actions(control, where, servers.redis, cleanup);
     control.tell('The demo has finished measuring, and the buttons work');
   }

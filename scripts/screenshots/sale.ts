@@ -18,6 +18,7 @@ export async function openSale(cleanup: Cleanup): Promise<string> {
   const env = { REDIS_URL: redis.url, REDIS_PREFIX: name, DATABASE_URL: database.url };
   const nodes = await Nodes.start(3, { ...env, DEMO_CONTROL_URL: await control.listen(cleanup) }, cleanup);
   const where = { nodes, database };
+  control.nodes = nodes.all;
   control.actions = actions(control, where, redis, cleanup);
   await newSale(where, 2_000);
   return nodes.urls[0] ?? '';

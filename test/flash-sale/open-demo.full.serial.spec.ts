@@ -48,4 +48,17 @@ describeWithServers('The demo with --open', () => {
       DEMO_TIMEOUT_MS,
     );
   });
+
+  describeWithBrowser("on the sale's page", (browser) => {
+    test('shows a node that is killed just before a restart of Redis as gone, until it is back', async () => {
+      const page = await browser.newPage();
+      await page.goto(new URL('/', url).href);
+      const kill = page.getByRole('button', { name: 'Kill node-2' });
+      await kill.click();
+      await page.getByRole('button', { name: 'Restart Redis' }).click();
+      await page.getByRole('row').filter({ hasText: 'node-2' }).getByText('gone').waitFor();
+      expect(await page.getByRole('log').innerText()).not.toContain('node-2 has restarted');
+      await kill.waitFor({ timeout: 50_000 });
+    });
+  });
 });

@@ -57,6 +57,7 @@ describeWithServers("The sale's page", () => {
     nodes = await Nodes.start(2, { ...env, DEMO_CONTROL_URL: await control.listen(cleanup) }, cleanup);
     // In the demo, voucher 1 belongs to the examples at /api.
     await sql.query('ALTER TABLE seckill_voucher AUTO_INCREMENT = 2');
+    control.nodes = nodes.all;
     control.actions = actions(control, { nodes, database }, redis, cleanup, 2_000);
   });
 
@@ -239,6 +240,21 @@ describeWithServers("The sale's page", () => {
       await waitFor(isSold);
       await page.getByText('✓ The books balance: 1 order + 19 in stock = 20').waitFor();
       expect(String(await remarks())).not.toContain('gone');
+    });
+
+    test('shows a killed node as gone while Redis is down too, and no other node', async () => {
+      const page = await open();
+      await rowOf(page, 'node-2').waitFor();
+      await redis.kill();
+      try {
+        await nodes.all[1]?.kill();
+        await rowOf(page, 'node-2').getByText('gone').waitFor();
+        expect(await page.locator('#nodes small').allTextContents()).toEqual(['this page', 'gone']);
+      } finally {
+        await redis.start();
+        await nodes.all[1]?.start();
+      }
+      await page.getByRole('button', { name: 'Kill node-2' }).waitFor();
     });
 
     test('tells of an outage of Redis that is over before the next poll', async () => {

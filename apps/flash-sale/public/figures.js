@@ -39,6 +39,11 @@ class Node {
     this.silence = 0;
   }
 
+  /** Makes it count as gone until its next report. */
+  markGone() {
+    this.silence = Math.max(this.silence, GONE + 1);
+  }
+
   get isGone() {
     return this.silence > GONE;
   }
@@ -74,11 +79,13 @@ export class Figures {
   }
 
   /** @param {SaleReport} sale */
-  add({ books, away }) {
+  add({ books, away, deadNodes = [] }) {
     const nodes = [...this.nodes.values()];
     this.sinceOutage = away?.includes('Redis') ? 0 : this.sinceOutage + 1;
     // Reports travel through Redis, so silence means nothing while even this page's node is silent.
     if (this.silence++ < 2 && this.sinceOutage > RECONNECTING) for (const node of nodes) node.silence++;
+    // A node that the demo knows to be dead is gone at once, because its silence doesn't count during an outage.
+    for (const [name, node] of this.nodes) if (deadNodes.includes(name)) node.markGone();
     const sum = (/** @type {Parameters<Node['rate']>[0]} */ count) =>
       nodes.reduce((total, node) => total + node.rate(count), 0);
     // Keep the last count of reservations while Redis is unreachable.

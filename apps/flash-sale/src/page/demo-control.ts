@@ -1,11 +1,11 @@
 import { Injectable, ServiceUnavailableException } from '@nestjs/common';
 import { AppConfig } from '../config/app-config.js';
 import type { ActionDto } from './action.dto.js';
-import type { News, Reply } from './reports.js';
+import type { DemoState, Reply } from './reports.js';
 
 const NO_DEMO = 'The demo is not running. Start it with npm run demo -- --open';
-/** The page's reports wait for the news. */
-const NEWS_TIMEOUT_MS = 1_000;
+/** The page's reports wait for the demo's state. */
+const STATE_TIMEOUT_MS = 1_000;
 
 /** Talks to the demo that started this node, if there is one. */
 @Injectable()
@@ -18,11 +18,8 @@ export class DemoControl {
   }
 
   /** Undefined without a demo. */
-  readNews(): Promise<readonly News[] | undefined> {
-    return this.ask({ signal: AbortSignal.timeout(NEWS_TIMEOUT_MS) }).then(
-      ({ news }) => news,
-      () => undefined,
-    );
+  readState(): Promise<DemoState | undefined> {
+    return this.ask({ signal: AbortSignal.timeout(STATE_TIMEOUT_MS) }).catch(() => undefined);
   }
 
   private async ask(request: RequestInit): Promise<Reply> {

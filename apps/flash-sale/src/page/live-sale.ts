@@ -51,8 +51,8 @@ export class LiveSale {
 
   private async readSale(): Promise<SaleReport> {
     const { NODE_NAME: node, DEMO_CONTROL_URL, ADMIN_PASSWORD } = this.config;
-    const news = await this.demo.readNews();
-    const report = { node, buttons: DEMO_CONTROL_URL !== undefined, hasPassword: Boolean(ADMIN_PASSWORD), news };
+    const demo = await this.demo.readState();
+    const report = { node, buttons: DEMO_CONTROL_URL !== undefined, hasPassword: Boolean(ADMIN_PASSWORD), ...demo };
     // Asks both servers at once, because the page takes 5 s of silence for the loss of its node.
     const [pong, sale] = await Promise.all([
       withTimeLimit(this.redis.client.ping()).catch(() => undefined),
