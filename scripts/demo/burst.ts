@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cleanup } from '../../testkit/cleanup.ts';
 import { Clicks, pathOf, type Route } from '../../testkit/sale/clicks.ts';
 import { Pauses } from './pauses.ts';
-import { newSale, type Where } from './sale.ts';
+import { newSale, untilSaved, type Where } from './sale.ts';
 
 const stock = 2_000;
 const seconds = 15;
@@ -47,5 +47,18 @@ export async function burst(
   const paused = pauses.end();
   while (waiting > 0) await sleep(100);
   clicks.close();
-  return `The burst for voucher ${voucherId} has stopped after its ${seconds} s${paused ? `, of which sales paused for ${paused}` : ''}`;
+  const stopped = `The burst for voucher ${voucherId} has stopped after its ${seconds} s`;
+  return `${stopped}${paused ? `, of which sales paused for ${paused}` : ''}. ${await describeSales(where, voucherId)}`;
+}
+
+/** A killed node can accept an order without responding, so this counts the saved orders and not the responses. */
+async function describeSales(where: Where, voucherId: number): Promise<string> {
+  const atLeast = await untilSaved(where, voucherId).then(
+    () => '',
+    () => 'at least ',
+  );
+  return where.database.soldOf(voucherId).then(
+    ({ orders }) => `It sold ${atLeast}${orders.toLocaleString('en')} of ${stock.toLocaleString('en')} vouchers`,
+    () => 'How many it sold is unknown, because the database doesn’t answer',
+  );
 }

@@ -61,8 +61,17 @@ export async function sell(
     where.nodes.urls.map((url) => url + path),
     users,
   );
-  await until('all orders are in the database', async () => (await booksOf(where, voucherId)).reserved === 0);
+  await untilSaved(where, voucherId);
   return { voucherId, ...result, written: performance.now() - started };
+}
+
+/**
+ * Waits until none of a voucher's orders is in the queue.
+ *
+ * @throws after 30 s.
+ */
+export function untilSaved(where: Where, voucherId: number): Promise<void> {
+  return until('all orders are in the database', async () => (await booksOf(where, voucherId)).reserved === 0);
 }
 
 /**

@@ -74,6 +74,13 @@ describeWithServers("The sale's page", () => {
     const storyOf = (page: Page) => page.getByRole('log');
     const rowOf = (page: Page, node: string) => page.getByRole('row').filter({ hasText: node });
 
+    /** Waits until the queue is empty, and returns what a burst's last line must say of the saved orders. */
+    async function finalSales(voucherId: number): Promise<string> {
+      await waitFor(async () => (await nodes.all[0]?.books(voucherId))?.reserved === 0);
+      const { orders } = await database.soldOf(voucherId);
+      return `It sold ${orders.toLocaleString('en')} of 2,000 vouchers`;
+    }
+
     /** Opens the page with these reports in place of its node's, and waits until it has shown them all. */
     async function openWith(...reports: Partial<SaleReport>[]): Promise<Page> {
       const page = await browser.newPage();
@@ -111,9 +118,10 @@ describeWithServers("The sale's page", () => {
           .waitFor();
       }
       expect(await page.locator('#books path.sum').getAttribute('d')).toMatch(/^M[\d.]+,12L[^M]+$/);
-      await storyOf(page).getByText('The burst for voucher 2 has stopped after its 15 s').waitFor({ timeout: 40_000 });
+      const ending = storyOf(page).getByText('The burst for voucher 2 has stopped after its 15 s');
+      expect(await ending.innerText({ timeout: 80_000 })).toContain(await finalSales(2));
       expect(await page.locator('#top').textContent()).not.toContain('Users are arriving');
-    });
+    }, 120_000);
 
     const BOOKS = { voucherId: 7, total: 2_000, orders: 62, stock: 1_938 };
     test.each<[string, Partial<SaleReport['books']>, string, string]>([
@@ -316,9 +324,10 @@ describeWithServers("The sale's page", () => {
         }
         for (const viewer of [page, other]) {
           await latest(viewer)
-            .getByText(/has stopped after its 15 s, of which sales paused for \d+ s$/)
+            .getByText(/has stopped after its 15 s, of which sales paused for \d+ s\./)
             .waitFor({ timeout: 60_000 });
         }
+        expect(await latest(page).innerText()).toContain(await finalSales(voucherId));
         const story = await storyOf(page).innerText();
         await page.reload();
         await latest(page).waitFor();
