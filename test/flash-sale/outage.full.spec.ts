@@ -4,6 +4,8 @@ import { Redis } from 'ioredis';
 import { LockService } from 'nestjs-redis-lock';
 import { filter, firstValueFrom, take, toArray } from 'rxjs';
 import { DataSource } from 'typeorm';
+import { AppConfig } from '../../apps/flash-sale/src/config/app-config.js';
+import { introduction } from '../../apps/flash-sale/src/openapi/openapi.js';
 import { LiveSale } from '../../apps/flash-sale/src/page/live-sale.js';
 import { BooksService } from '../../apps/flash-sale/src/queued/books.service.js';
 import type { TestResponse } from '../../apps/flash-sale/test/test-app.js';
@@ -46,7 +48,10 @@ describeWithServers('The example app', () => {
   const processOf = (server: Server): ServerProcess => (server === 'Redis' ? sale.redis : sale.mariadb);
   let requests = 0;
 
-  /** Sends a request to these routes at once, each as a new user. Returns the routes that fail, with their statuses. */
+  /**
+   * Sends a request to these routes at once, each as a new user. Returns the routes that fail, with their statuses, and
+   * with their errors if `/api` doesn't explain those.
+   */
   async function failures(routes = ROUTES): Promise<string[]> {
     const url = await sale.app.app.getUrl();
     const lines = routes.map(async ([route, , json = {}]) => {
@@ -56,8 +61,11 @@ describeWithServers('The example app', () => {
       const body = method === 'GET' ? undefined : JSON.stringify(json).replace('ID', id);
       const signal = AbortSignal.timeout(method === 'GET' ? READ_MS : WRITE_MS);
       const response = await fetch(`${url}${path}`, { method, headers, body, signal });
-      await response.text();
-      return response.status >= 500 ? [`${route} ${response.status}`] : [];
+      const text = await response.text();
+      if (response.status < 500) return [];
+      const { error } = JSON.parse(text) as { error?: string };
+      const isExplained = introduction(sale.app.app.get(AppConfig)).includes(`\`${error}\``);
+      return [`${route} ${response.status}${isExplained ? '' : ` ${error}`}`];
     });
     return (await Promise.all(lines)).flat();
   }

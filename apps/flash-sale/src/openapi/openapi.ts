@@ -18,7 +18,8 @@ const GROUPS = {
   Monitoring: "The library's health indicator and metrics, and the demo's counts",
 };
 
-function introduction({ DEMO_CONTROL_URL, REDIS_PREFIX }: AppConfig): string {
+/** The text at the top of `/api`, in Markdown. */
+export function introduction({ DEMO_CONTROL_URL, REDIS_PREFIX }: AppConfig): string {
   const setUp = [
     "The examples use product 1 and the newest voucher, which the sale's page shows. To put a new voucher on sale, run " +
       'this in the database, and reload this page:',
@@ -34,8 +35,13 @@ function introduction({ DEMO_CONTROL_URL, REDIS_PREFIX }: AppConfig): string {
       : setUp),
     'To order a voucher, first click **Authorize** and enter a user id, such as 7. Then open the first route, and click ' +
       '**Try it out** and **Execute**. Each user gets one voucher, so enter another id for the next order.',
-    'After a 503 with the error `OUTCOME_UNKNOWN`, your request may still take effect. Repeat an order to find out, ' +
-      'but not a stock deduction or a label.',
+    "While Redis or the database is down, the routes that need it respond with 503. The response's `error` says what to do:",
+    "- `LOCK_UNAVAILABLE`: The route couldn't get its lock from Redis, which most routes try for 5 s. Your request has " +
+      'changed nothing, so repeat it later.',
+    '- `OUTCOME_UNKNOWN`: A server failed during your request, which may still take effect. Repeat an order to find ' +
+      'out, but not a stock deduction or a label.',
+    "- `Service Unavailable`: A read has failed, or the queued sale's gate is closed, as it is without Redis. Your " +
+      'request has changed nothing, so repeat it later.',
   ].join('\n\n');
 }
 
