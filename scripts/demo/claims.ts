@@ -1,5 +1,5 @@
 import { routes, type Route } from '../../testkit/sale/clicks.ts';
-import { watchedSeconds, type CronResult } from './cron.ts';
+import type { CronResult } from './cron.ts';
 import type { KilledRun } from './killed-run.ts';
 import { sale, type SaleResult } from './sale.ts';
 import type { Speed } from './speed.ts';
@@ -17,10 +17,7 @@ export interface Results {
 }
 
 /** Returns the demo's claims that the results don't support. */
-export function brokenClaims(
-  { unprotected, protected: guarded, speed, cron, takeover, killedRun }: Results,
-  wrongTicks: number,
-): string[] {
+export function brokenClaims({ unprotected, protected: guarded, speed, cron, takeover, killedRun }: Results): string[] {
   const claims: [claim: string, holds: boolean][] = [
     [
       'With database checks off, a mutex per process lets duplicate orders through',
@@ -37,8 +34,9 @@ export function brokenClaims(
     ],
     ['With @Locked, the unique index never has to reject an order', guarded.locked.indexHits === 0],
     ['The queued route handles more requests a second than @Locked', speed.queued.perSecond > speed.locked.perSecond],
-    [`The scheduled task has at least ${watchedSeconds - 2} ticks`, cron.ticks >= watchedSeconds - 2],
-    ['The scheduled task runs exactly once per tick', cron.runs === cron.ticks && wrongTicks === 0],
+    ['The scheduled task fires on every node', cron.firedOn === cron.byNode.length],
+    ['No tick of the scheduled task runs twice', cron.doubled === 0],
+    ['Every tick of the scheduled task runs, or is reported as missed', cron.lost === 0],
     ['The lock of a killed holder is free when its lease ends, not before', takeover.ms >= takeover.ttl / 2],
     [
       'When the lease of a killed holder ends, a waiting process gets the lock at most 1 s later',

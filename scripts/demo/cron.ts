@@ -1,17 +1,28 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeStats } from '../../testkit/sale/node.ts';
 import type { Nodes } from '../../testkit/sale/nodes.ts';
+import { until } from '../../testkit/until.ts';
 
 /** How long the job is watched; it is due every second. */
 export const watchedSeconds = 22;
+/** A hung run holds the job's lock for a minute at most, which is its `maxHold`. */
+const nextRunWithinMs = 90_000;
 
 export interface CronResult {
-  /** Seconds in which at least two nodes fired. */
+  /** How often the job was due. */
   ticks: number;
-  /** In these seconds. */
+  /** Of these ticks. */
   runs: number;
   /** How many of these runs were on each node. */
   byNode: number[];
+  /** On how many nodes the job has fired, whether it then ran or was skipped. */
+  firedOn: number;
+  /** Ticks without a run that the library has reported as missed. */
+  missed: number;
+  /** Ticks with neither a run nor a report. */
+  lost: number;
+  /** Ticks with more than one run. */
+  doubled: number;
 }
 
 /**
@@ -19,13 +30,16 @@ export interface CronResult {
  *
  * @param tell called every second
  */
-export async function watchCron(nodes: Nodes, tell: (second: number) => void) {
+export async function watchCron(nodes: Nodes, tell: (second: number) => void): Promise<CronResult> {
   const first = Math.ceil(Date.now() / 1000) + 1;
   const last = first + watchedSeconds - 1;
   for (let second = first; second <= last; second++) {
-    await sleep(second * 1000 + 600 - Date.now());
+    await sleep(Math.max(0, second * 1000 + 600 - Date.now()));
     tell(second - first);
   }
+  // A slow run may still hold up the last ticks. The library runs or reports them before it starts a later one.
+  const hasLaterRun = ({ firings }: NodeStats): boolean => firings.some(({ tick = 0 }) => tick > last * 1000);
+  await until('the scheduled task runs again', async () => (await nodes.stats()).some(hasLaterRun), nextRunWithinMs);
   return countTicks(await nodes.stats(), first, last);
 }
 
@@ -33,29 +47,22 @@ export async function watchCron(nodes: Nodes, tell: (second: number) => void) {
  * @param stats of each node
  * @param first the first second to count, in Unix time
  * @param last the last second to count
- * @returns `wrongTicks` counts the ticks without exactly one run
  */
-export function countTicks(
-  stats: NodeStats[],
-  first: number,
-  last: number,
-): { result: CronResult; wrongTicks: number } {
-  const result: CronResult = { ticks: 0, runs: 0, byNode: stats.map(() => 0) };
-  let wrongTicks = 0;
-  for (let second = first; second <= last; second++) {
-    const byNode = stats.map(({ firings }) => firings.filter(({ at, tick = at }) => secondOf(tick) === second));
-    if (byNode.filter((firings) => firings.length > 0).length < 2) continue;
-    const runs = byNode.map((firings) => firings.filter(({ ran }) => ran).length);
-    const total = runs.reduce((sum, count) => sum + count, 0);
-    result.ticks++;
-    result.runs += total;
-    runs.forEach((count, node) => (result.byNode[node] = (result.byNode[node] ?? 0) + count));
-    if (total !== 1) wrongTicks++;
-  }
-  return { result, wrongTicks };
-}
-
-/** The second that a firing was meant for: timers may fire a little early. */
-function secondOf(at: number) {
-  return Math.floor((at + 20) / 1000);
+export function countTicks(stats: NodeStats[], first: number, last: number): CronResult {
+  const ticks = Array.from({ length: last - first + 1 }, (_, index) => (first + index) * 1000);
+  const runsByNode = stats.map(({ firings }) => firings.filter(({ tick = 0 }) => ticks.includes(tick)));
+  const runs = runsByNode.flat();
+  const runsOf = (due: number): number => runs.filter(({ tick }) => tick === due).length;
+  const reports = stats.flatMap(({ missed }) => missed);
+  const withoutRun = ticks.filter((due) => runsOf(due) === 0);
+  const missed = withoutRun.filter((due) => reports.some(({ firstTick, tick }) => firstTick <= due && due <= tick));
+  return {
+    ticks: ticks.length,
+    runs: runs.length,
+    byNode: runsByNode.map(({ length }) => length),
+    firedOn: stats.filter(({ firings }) => firings.length > 0).length,
+    missed: missed.length,
+    lost: withoutRun.length - missed.length,
+    doubled: ticks.filter((due) => runsOf(due) > 1).length,
+  };
 }

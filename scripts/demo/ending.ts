@@ -38,12 +38,19 @@ ${speedTable(speed)}
    The queued route sent ${faster.toFixed(1)} times as many responses a second as @Locked.
    The mutex needs no Redis, but in step 3 the unique index had to reject ${orders(guarded['in-process'].indexHits)} that it let through.
 5. @CronLocked lets one node run a scheduled task each time it is due (a tick). On three nodes,
-   the task had ${cron.ticks} ticks, and ran ${cron.runs} times in total.
+   the task had ${cron.ticks} ticks, and ran ${cron.runs} times in total.${explainMissed(cron.missed)}
 6. A lock has a lease: the time after which it expires, unless its holder renews it. The demo killed a holder
    with a lease of ${seconds(takeover.ttl)}, and a waiting process got the lock ${seconds(takeover.ms)} later.
 7. The demo killed ${killedRun.killed} while it ran the scheduled task, whose lease is ${seconds(killedRun.ttl)}.
    ${seconds(killedRun.ms)} later, ${killedRun.finishedBy} ran the same tick again (attempt ${killedRun.attempt}) and finished it.
 `;
+}
+
+function explainMissed(count: number): string {
+  if (count === 0) return '';
+  return `
+   The library reported ${count === 1 ? '1 tick' : `${count} ticks`} as missed. If several ticks pass during a slow run or a stall,
+   as on a busy machine, the task catches up only the latest one, and the library reports the others.`;
 }
 
 const orders = (count: number) => (count === 1 ? '1 order' : `${count || 'no'} orders`);

@@ -74,14 +74,14 @@ async function sellWithSafetyNets(servers: Servers) {
 
 /** @param where its nodes are stopped afterwards */
 async function watchJobAndCrashes({ redis, name }: Servers, where: Where) {
-  const [{ result: cron, wrongTicks }, takeover] = await Promise.all([
+  const [cron, takeover] = await Promise.all([
     watchCron(where.nodes, () => progress.step()),
     measureTakeover({ redisUrl: redis.url, prefix: `${name}:takeover`, cleanup }),
   ]);
   const killedRun = await killRun(where);
   await where.nodes.stop();
   progress.step();
-  return { cron, takeover, killedRun, wrongTicks };
+  return { cron, takeover, killedRun };
 }
 
 async function run() {
@@ -90,7 +90,7 @@ async function run() {
   );
   const bare = await startAndSell(servers, 'off');
   // Waiting for ticks and leases needs little CPU, so the first nodes do that while new nodes run the next sales.
-  const [{ where, sales, speed }, { wrongTicks, ...watched }] = await Promise.all([
+  const [{ where, sales, speed }, watched] = await Promise.all([
     sellWithSafetyNets(servers),
     watchJobAndCrashes(servers, bare.where),
   ]);
@@ -101,7 +101,7 @@ async function run() {
     control.actions = actions(control, where, servers.redis, cleanup);
     control.tell('The demo has finished measuring, and the buttons work');
   }
-  return { results, broken: brokenClaims(results, wrongTicks), url: where.nodes.urls[0] ?? '' };
+  return { results, broken: brokenClaims(results), url: where.nodes.urls[0] ?? '' };
 }
 
 cleanUpOnSignals(cleanup);

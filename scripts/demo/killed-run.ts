@@ -7,6 +7,8 @@ import type { Nodes } from '../../testkit/sale/nodes.ts';
 /** The lease of the app's report, in ms. */
 const ttl = 10_000;
 
+type Run = Firing & { node: SaleNode };
+
 export interface KilledRun {
   /** The node that was running the report. */
   killed: string;
@@ -24,7 +26,9 @@ export async function killRun({ nodes, database }: { nodes: Nodes; database: Dat
   const { node, tick } = await killInMidRun(nodes.all, database.url);
   const killedAt = Date.now();
   const others = nodes.all.filter((other) => other !== node);
-  const retry = await findRun(others, 'finished the killed run', (run) => run.tick === tick && run.done === true);
+  const retry = await findRun(others, 'finished the killed run', (runs) =>
+    runs.find((run) => run.tick === tick && run.done),
+  );
   return { killed: node.name, finishedBy: retry.node.name, attempt: retry.attempt ?? 0, ms: retry.at - killedAt, ttl };
 }
 
@@ -34,9 +38,9 @@ async function killInMidRun(nodes: SaleNode[], databaseUrl: string) {
   try {
     await connection.query('LOCK TABLES voucher_order WRITE');
     const lockedAt = Date.now();
-    // A run that began just before the table lock is stuck too, unless it's about to end.
-    const isStuck = (at: number) => at > lockedAt || (at > lockedAt - 2_000 && Date.now() > at + 5_000);
-    const run = await findRun(nodes, 'began the report', ({ at, done }) => done === false && isStuck(at));
+    // A run that began before the table lock is stuck too, unless it's about to end.
+    const isStuck = ({ at, done }: Run): boolean => !done && (at > lockedAt || Date.now() > lockedAt + 5_000);
+    const run = await findRun(nodes, 'began the report', (runs) => runs.slice(-1).find(isStuck));
     await run.node.kill();
     return run;
   } finally {
@@ -44,13 +48,18 @@ async function killInMidRun(nodes: SaleNode[], databaseUrl: string) {
   }
 }
 
-/** @param what for the error */
-async function findRun(nodes: SaleNode[], what: string, matches: (run: Firing) => boolean) {
+/**
+ * @param what for the error
+ * @param pick gets the runs of all nodes, oldest first
+ */
+async function findRun(nodes: SaleNode[], what: string, pick: (runs: Run[]) => Run | undefined): Promise<Run> {
   for (const deadline = Date.now() + 60_000; Date.now() < deadline; await sleep(100)) {
+    const runs: Run[] = [];
     for (const node of nodes) {
-      const run = (await node.stats()).firings.findLast(matches);
-      if (run) return { ...run, node };
+      for (const firing of (await node.stats()).firings) if (firing.ran) runs.push({ ...firing, node });
     }
+    const run = pick(runs.sort((one, other) => one.at - other.at));
+    if (run) return run;
   }
   throw new Error(`No node ${what} within a minute`);
 }

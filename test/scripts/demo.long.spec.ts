@@ -5,30 +5,40 @@ import { countTicks } from '../../scripts/demo/cron.ts';
 import { ending } from '../../scripts/demo/ending.ts';
 import { speedOf, turns } from '../../scripts/demo/speed.ts';
 import { routes } from '../../testkit/sale/clicks.ts';
+import type { Firing, NodeStats } from '../../testkit/sale/node.ts';
 
-const firing = (at: number, ran: boolean) => ({ at, ran });
-const node = (...firings: { at: number; ran: boolean }[]) => ({ indexHits: 0, firings });
+const run = (tick: number, at = tick + 4): Firing => ({ at, ran: true, tick });
+const skip = (at: number): Firing => ({ at, ran: false });
+const node = (firings: Firing[], ...missed: NodeStats['missed']): NodeStats => ({ indexHits: 0, firings, missed });
 
 describe('countTicks', () => {
-  test('counts the seconds in which two nodes fired, and their runs per node', () => {
-    const first = node(firing(10_004, true), firing(11_002, false), firing(12_001, true));
-    const second = node(firing(10_050, false), firing(11_001, true));
-    expect(countTicks([first, second], 10, 12)).toEqual({
-      result: { ticks: 2, runs: 2, byNode: [1, 1] },
-      wrongTicks: 0,
+  test('counts each run for its tick, however early or late it began, and no tick outside the watch', () => {
+    const first = node([run(9_000, 10_100), run(10_000, 11_500), run(12_000, 11_999), run(13_000)]);
+    expect(countTicks([first, node([run(11_000)]), node([skip(10_001)]), node([])], 10, 12)).toEqual({
+      ticks: 3,
+      runs: 3,
+      byNode: [2, 1, 0, 0],
+      firedOn: 3,
+      missed: 0,
+      lost: 0,
+      doubled: 0,
     });
   });
 
-  test("doesn't let a second with two runs make up for a second with none", () => {
-    const first = node(firing(10_004, true), firing(11_002, false));
-    const second = node(firing(10_900, true), firing(10_005, false), firing(11_001, false));
-    expect(countTicks([first, second], 10, 11)).toMatchObject({ result: { ticks: 2, runs: 2 }, wrongTicks: 2 });
+  test("doesn't let a tick with two runs make up for one with none, even if no node fired then", () => {
+    const stats = [node([run(10_000)]), node([run(10_000, 10_900)])];
+    expect(countTicks(stats, 10, 11)).toMatchObject({ ticks: 2, runs: 2, doubled: 1, lost: 1 });
   });
 
-  test('assigns a timer that fires 1 ms early to its intended second', () => {
-    expect(countTicks([node(firing(9_999, true)), node(firing(10_001, false))], 10, 10)).toMatchObject({
-      result: { ticks: 1, runs: 1 },
-    });
+  test('excuses only the ticks that a report names, and counts a repeated report once', () => {
+    const report = { firstTick: 11_000, tick: 13_000 };
+    const stats = [node([], report), node([], report)];
+    expect(countTicks(stats, 10, 14)).toMatchObject({ missed: 3, lost: 2 });
+  });
+
+  test("doesn't let a report excuse a second run", () => {
+    const stats = [node([run(10_000)], { firstTick: 10_000, tick: 10_000 }), node([run(10_000)])];
+    expect(countTicks(stats, 10, 10)).toMatchObject({ missed: 0, doubled: 1 });
   });
 });
 
@@ -63,7 +73,7 @@ describe('The verdict', () => {
     unprotected: { 'in-process': { ...sale, duplicates: 9 }, simple: sale, locked: sale, queued: sale },
     protected: { 'in-process': { ...sale, indexHits: 9 }, simple: sale, locked: sale, queued: sale },
     speed: { 'in-process': speed, simple: speed, locked: speed, queued: { ...speed, perSecond: 5_000 } },
-    cron: { ticks: 22, runs: 22, byNode: [8, 7, 7] },
+    cron: { ticks: 22, runs: 22, byNode: [8, 7, 7], firedOn: 3, missed: 0, lost: 0, doubled: 0 },
     takeover: { ms: 3_010, ttl: 3_000 },
     killedRun: { killed: 'node-1', finishedBy: 'node-2', attempt: 2, ms: 10_400, ttl: 10_000 },
   };
@@ -77,7 +87,14 @@ describe('The verdict', () => {
   });
 
   test('reports nothing for a good run', () => {
-    expect(brokenClaims(good, 0)).toEqual([]);
+    expect(brokenClaims(good)).toEqual([]);
+  });
+
+  test('explains the ticks that the library has reported as missed, and accepts them', () => {
+    const slow = { ...good, cron: { ...good.cron, runs: 19, missed: 3 } };
+    expect(brokenClaims(slow)).toEqual([]);
+    expect(ending(slow)).toContain('ran 19 times in total.\n   The library reported 3 ticks as missed. If several');
+    expect(ending(good)).not.toContain('missed');
   });
 
   test.each<[string, Partial<Results>, RegExp]>([
@@ -117,14 +134,15 @@ describe('The verdict', () => {
       /on, the queued route sells exactly 100/,
     ],
     ['a gate that is no faster', { speed: { ...good.speed, queued: speed } }, /more requests a second/],
-    ['one run too many', { cron: { ticks: 22, runs: 23, byNode: [8, 8, 7] } }, /once per tick/],
-    ['too few ticks', { cron: { ticks: 19, runs: 19, byNode: [8, 8, 3] } }, /at least 20 ticks/],
+    ['a tick that ran twice', { cron: { ...good.cron, runs: 23, doubled: 1 } }, /runs twice/],
+    ['a lost tick beside a missed one', { cron: { ...good.cron, runs: 20, missed: 1, lost: 1 } }, /or is reported/],
+    ['a node without the task', { cron: { ...good.cron, firedOn: 2 } }, /on every node/],
     ['a takeover before the lease expired', { takeover: { ms: 1_400, ttl: 3_000 } }, /not before/],
     ['a takeover that took too long', { takeover: { ms: 4_001, ttl: 3_000 } }, /at most 1 s later/],
     ['a killed run that was not counted', { killedRun: { ...good.killedRun, attempt: 1 } }, /second attempt/],
     ['a killed run that waited too long', { killedRun: { ...good.killedRun, ms: 20_001 } }, /10 s after its lease/],
   ])('reports %s', (_, change, claim) => {
-    expect(brokenClaims({ ...good, ...change }, 0)).toEqual([expect.stringMatching(claim)]);
+    expect(brokenClaims({ ...good, ...change })).toEqual([expect.stringMatching(claim)]);
   });
 });
 

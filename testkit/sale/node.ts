@@ -15,6 +15,7 @@ export interface Firing {
 export interface NodeStats {
   indexHits: number;
   firings: Firing[];
+  missed: { firstTick: number; tick: number }[];
 }
 
 /** What the app reports about a voucher; see its BooksService. */

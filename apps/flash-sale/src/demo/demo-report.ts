@@ -4,14 +4,19 @@ import { PendingOrdersReport } from '../report/pending-orders.report.js';
 import type { ReportDto } from '../report/report.dto.js';
 import { StatsService } from './stats.service.js';
 
-/** Records each tick that this node runs or skips, so that the demo can check that every tick ran once. */
+const KEY = 'scheduler:pending-orders';
+
+/** Records each tick that this node runs, skips or reports as missed, so that the demo can account for every tick. */
 @Injectable()
 export class DemoReport extends PendingOrdersReport implements OnModuleInit {
   @Inject() private readonly stats!: StatsService;
 
   onModuleInit(): void {
     this.locks.events.on('skipped', ({ key }) => {
-      if (key === 'scheduler:pending-orders') this.stats.recordFiring({ ran: false });
+      if (key === KEY) this.stats.recordFiring({ ran: false });
+    });
+    this.locks.events.on('missed', ({ key, firstTick, tick }) => {
+      if (key === KEY) this.stats.recordMissed({ firstTick, tick });
     });
   }
 

@@ -9,7 +9,7 @@ class StatsController {
   constructor(private readonly stats: StatsService) {}
 
   @Get()
-  @ApiRoute("Returns this node's runs of the report, and how many orders the unique index rejected.")
+  @ApiRoute("Returns this node's runs and missed ticks of the report, and how many orders the unique index rejected.")
   read(): StatsService {
     return this.stats;
   }

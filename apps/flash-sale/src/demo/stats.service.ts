@@ -12,7 +12,13 @@ export interface Firing {
   done?: boolean;
 }
 
-const MAX_FIRINGS = 1_000;
+/** Consecutive ticks that the library has reported as missed. Both ends are included, and are in ms since the epoch. */
+export interface MissedTicks {
+  readonly firstTick: number;
+  readonly tick: number;
+}
+
+const MAX_ENTRIES = 1_000;
 
 /** This node's statistics since it started. The demo reads them from `/stats`. */
 @Injectable()
@@ -20,11 +26,17 @@ export class StatsService {
   /** How many orders the unique index has rejected. */
   indexHits = 0;
   readonly firings: Firing[] = [];
+  readonly missed: MissedTicks[] = [];
 
   recordFiring(fields: Omit<Firing, 'at'>): Firing {
     const firing = { at: Date.now(), ...fields };
     this.firings.push(firing);
-    if (this.firings.length > MAX_FIRINGS) this.firings.shift();
+    if (this.firings.length > MAX_ENTRIES) this.firings.shift();
     return firing;
+  }
+
+  recordMissed(ticks: MissedTicks): void {
+    this.missed.push(ticks);
+    if (this.missed.length > MAX_ENTRIES) this.missed.shift();
   }
 }
