@@ -17,7 +17,7 @@ interface PointSource {
 
 /** The sum of all processes' points that start at one time. */
 interface Total {
-  readonly parts: readonly Point[];
+  readonly parts: ReadonlySet<Point>;
   readonly tallies: ByTemplate;
   readonly point: ActivityPoint;
 }
@@ -43,10 +43,12 @@ export class ActivityTotals {
 
   /** This runs for every frame, so it adds up only what has been reported anew. */
   private totalAt(at: number): Total {
-    const [parts, before] = [this.collector.pointsAt(at), this.totals.get(at)];
-    if (before?.parts.length === parts.length && parts.every((part, index) => part === before.parts[index]))
-      return before;
-    const tallies = sumByTemplate(parts);
+    const [parts, before] = [new Set(this.collector.pointsAt(at)), this.totals.get(at)];
+    // The earlier sum still holds, unless a process has sent a newer version of its point.
+    const base = before?.parts.isSubsetOf(parts) ? before : undefined;
+    if (base?.parts.size === parts.size) return base;
+    const added = [...(base ? parts.difference(base.parts) : parts)];
+    const tallies = sumTallies([...(base?.tallies ?? []), ...added.flatMap((part) => Object.entries(part.tallies))]);
     const isSame = before && isDeepStrictEqual(tallies, before.tallies);
     return { parts, tallies, point: isSame ? before.point : toActivityPoint(at, tallies) };
   }
@@ -65,10 +67,6 @@ function toTemplateRows(points: readonly ByTemplate[]): TemplateRow[] {
   const contention = ({ timedOut, busy, failed = {}, lost, handedOver }: Figures): number =>
     Object.values(failed).reduce((sum, count) => sum + count, lost + timedOut + busy + handedOver);
   return rows.sort((one, other) => contention(other) - contention(one) || other.acquired - one.acquired);
-}
-
-function sumByTemplate(points: readonly Point[]): ByTemplate {
-  return sumTallies(points.flatMap(({ tallies }) => Object.entries(tallies)));
 }
 
 function sumTallies(tallies: readonly (readonly [template: string, Tally])[]): ByTemplate {
