@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { MemoryFixture } from '../../../../../test/support/fixtures/memory-fixture.js';
 import { BROADCAST_CHANNEL, LAST_REPORT_CHANNEL, POINT_MS, type ReportRequest } from '../reporting/messages.js';
 import { ReportCollector } from './report-collector.js';
@@ -39,9 +39,9 @@ describe('ReportCollector', () => {
       void peers.say(channel, JSON.stringify({ ...report, ...(version === '6.0' && { after }), ...more }));
     };
     const heard = (text: string): void => {
-      const { ask, after, historyOf } = JSON.parse(text) as ReportRequest;
+      const { ask, after, until, historyOf } = JSON.parse(text) as ReportRequest;
       const isAsked = version === '5.1' ? after !== undefined : (historyOf?.includes(id) ?? true);
-      if (isAsked && !self.isCutOff) send(ask, after ?? 0);
+      if (isAsked && !self.isCutOff) send(ask, after ?? 0, version === '6.0' ? { until } : {});
     };
     const exit = (): void => {
       self.isCutOff = true;
@@ -79,6 +79,20 @@ describe('ReportCollector', () => {
     await fixture.pass(20_000);
     expect([away, ...others].map(({ histories }) => histories.length)).toEqual([2, 1, 1, 1]);
     expect(knownAgo(60_000)).toBe(4);
+  });
+
+  test('notices a gap although a report from before it arrives only afterwards', async () => {
+    const away = process('6.0');
+    start();
+    const say = jest.spyOn(fixture.store.peers, 'say');
+    await fixture.pass(2_100);
+    const [channel, delayed] = say.mock.calls.findLast(([to]) => to === 'page') as [string, string];
+    away.isCutOff = true;
+    await fixture.pass(60_000);
+    away.isCutOff = false;
+    await fixture.store.peers.say(channel, delayed);
+    await fixture.pass(5_000);
+    expect(knownAgo(40_000)).toBe(1);
   });
 
   test.each([

@@ -58,7 +58,7 @@ export class ReportCollector {
   /** The locks whose events are requested, with the time when each was last open. */
   private readonly recentKeys = new Map<string, number>();
   /** The last request to all processes. */
-  private lastRequest = { at: 0, after: 0, keys: [] as readonly string[] };
+  private lastRequest = { after: 0, until: 0, keys: [] as readonly string[] };
   /** When the subscription last opened. A process that exited before then may have taken its history with it. */
   private openedAt: number | undefined;
   private subscription: PeerSubscription | undefined;
@@ -79,7 +79,7 @@ export class ReportCollector {
   ) {}
 
   start(): void {
-    this.lastRequest.at = Date.now();
+    this.lastRequest.until = Date.now() - OVERLAP_MS;
     this.requestReports();
     this.subscription = this.peers?.listen([this.channel, BROADCAST_CHANNEL, LAST_REPORT_CHANNEL], {
       heard: (message) => this.onMessage(message),
@@ -149,7 +149,7 @@ export class ReportCollector {
     const includesOld = next.some(isOfRelease51);
     for (const entry of [...next, ...(includesOld ? due.filter(isOfRelease51) : [])]) entry.askedAt = Date.now();
     const historyOf = next.map(({ report }) => report.id);
-    this.send({ historyOf, after: includesOld ? 0 : undefined, keys: this.lastRequest.keys });
+    this.send({ ...this.lastRequest, historyOf, after: includesOld ? 0 : undefined });
   }
 
   /** Requests a report from every process, with the points that are new since the last request. */
@@ -158,11 +158,11 @@ export class ReportCollector {
     for (const key of open) this.recentKeys.set(key, Date.now());
     for (const [key, at] of this.recentKeys) if (Date.now() - at > 2 * this.expiryMs) this.recentKeys.delete(key);
     const keys = [...new Set([...open, ...this.recentKeys.keys()])].slice(0, MAX_KEYS);
-    const after = this.lastRequest.at - OVERLAP_MS;
-    this.lastRequest = { at: Date.now(), after, keys };
+    const after = this.lastRequest.until;
+    this.lastRequest = { after, until: Date.now() - OVERLAP_MS, keys };
     // This process can't be asked for its history without pub/sub, so its first report has all of it.
     if (this.reportLocally) this.addReport(this.reportLocally(this.byProcess.size === 0 ? 0 : after, keys));
-    this.send({ after, keys });
+    this.send(this.lastRequest);
     const keepMs = KEEP_POINTS_MS + this.expiryMs;
     for (const [id, { at }] of this.byProcess) if (Date.now() - at > keepMs) this.byProcess.delete(id);
     // Reports expire even if no other arrives.
@@ -226,7 +226,7 @@ export class ReportCollector {
     const { points = new ReportedPoints(report.since), askedAt = 0, at = Date.now() } = entry ?? {};
     // A report of 5.1 doesn't say which request it answers.
     const { after = report.isLast || askedAt >= at ? 0 : this.lastRequest.after } = report;
-    points.add(report.points, after, this.lastRequest.at - OVERLAP_MS);
+    points.add(report.points, after, report.until ?? this.lastRequest.until);
     // A last report answers no request, so it has no events.
     const events = report.isLast && entry ? entry.report.events : report.events;
     this.byProcess.set(report.id, { report: { ...report, events }, at: Date.now(), points, askedAt });

@@ -28,6 +28,7 @@ const isReopened = objectOf<Reopened>({ ...WHERE, key: isText, by: isText });
 const isRequest = objectOf<ReportRequest>({
   ask: isText,
   after: mayBeNumber,
+  until: mayBeNumber,
   historyOf: optional(list(isText)),
   keys: list(isText),
 });
@@ -97,6 +98,7 @@ const isReport = objectOf<Report>({
   version: isText,
   since: isNumber,
   after: mayBeNumber,
+  until: mayBeNumber,
   points: list(objectOf<Point>({ at: isNumber, tallies: recordOf(isTally) })),
   waits: list(objectOf<Waits>({ ...CALLERS, key: isText, shares: optional(list(objectOf<Callers>(CALLERS))) })),
   readers: optional(recordOf(isNumber)),
