@@ -131,7 +131,7 @@ describeWithRedis('The accessibility of the dashboard', () => {
         '#/': expect.stringMatching(/ (9m|10m)/),
         '#/lock/order%3A7': expect.stringMatching(/Lease left (9m|10m)/),
         '#/processes': expect.stringContaining('not reporting'),
-        '#/activity': expect.stringContaining('Timed out 0 Refused 0 Unavailable 0 Lost 0'),
+        '#/activity': expect.stringContaining('Timed out 0 Refused 0 Lost 0 Unavailable 0'),
       });
     });
 

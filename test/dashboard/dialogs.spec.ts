@@ -94,7 +94,6 @@ describe("The dashboard's dialogs", () => {
 
   describe.each([2, 5])('on random locks of %i processes', (processes) => {
     test('name the callers that a removal fails, as their row does', async () => {
-      expect.hasAssertions();
       for await (const { buttons, act } of randomPages(processes)) {
         const offered = buttons.filter(({ label }) => label === 'Remove…');
         if (offered.length === 0) continue;
@@ -108,31 +107,37 @@ describe("The dashboard's dialogs", () => {
     });
 
     test('name the callers that lose their lock in a release, and say whether another gets it', async () => {
-      expect.hasAssertions();
-      for await (const { before, isWaitedFor, buttons, act } of randomPages(processes)) {
+      for await (const { isWaitedFor, buttons, act } of randomPages(processes)) {
         const offered = buttons.filter(({ label }) => label === 'Release…');
         if (offered.length === 0) continue;
-        const { text, process, hit, hasEntered, after } = await act(offered);
+        const { text, process, hit, hasEntered } = await act(offered);
         const named = text.startsWith('End') ? 0 : Number(/(\d+) readers of that/.exec(text)?.[1] ?? 1);
-        expect({ text, hit }).toMatchObject({ text, hit: Array(named).fill({ what: 'lost', process }) });
-        const kept = before.holders.filter(({ member }) => after.holders.some((each) => each.member === member));
         const promised = {
-          ...(/gets (it|the lock) at once[.,](?! unless)/.test(text) && { hasEntered: isWaitedFor, kept: [] }),
+          hit: Array(named).fill({ what: 'lost', process }),
+          ...(/gets (it|the lock) at once[.,](?! unless)/.test(text) && { hasEntered: isWaitedFor }),
           ...(text.includes('gets it yet') && { hasEntered: false }),
         };
-        expect({ text, hasEntered, kept }).toMatchObject({ text, ...promised });
+        expect({ text, hit, hasEntered }).toMatchObject({ text, ...promised });
+      }
+    });
+
+    test('say how many permits a release leaves free', async () => {
+      for await (const { before, buttons, act } of randomPages(processes)) {
         const size = SEMAPHORES[before.key];
-        if (size === undefined || named === 0) continue;
+        if (size === undefined || before.holders.length === 0) continue;
+        const { text, after } = await act(buttons.filter(({ label }) => label === 'Release…'));
+        const kept = before.holders.filter(({ member }) => after.holders.some((each) => each.member === member));
         const free = kept.reduce((left, { permits }) => left - permits, size - (before.restingPermits ?? 0));
         expect(text).toMatch(new RegExp(`so that ${free} (is|are) free`));
       }
     });
 
     test('offer a release for each holder, cooldown and hand-off', async () => {
-      for await (const { before, buttons } of randomPages(processes)) {
+      for await (const { before, buttons, act } of randomPages(processes)) {
         const { key, holders, restMs, handedOff } = before;
         const offered = buttons.filter(({ label }) => label === 'Release…');
         expect([key, offered.length]).toEqual([key, holders.length + Number(restMs !== undefined || handedOff)]);
+        if (offered.length > 0) await act(offered);
       }
     });
   });

@@ -133,7 +133,7 @@ describeWithRedisServer('While Redis is down, the dashboard page', () => {
       await page.getByText('The figures may be incomplete').waitFor();
       await redis.start();
       const row = rowOf(page, 'order:<>').filter({ hasText: /Unavailable\s*40/ });
-      expect(await textOf(row)).toMatch(/^order:<> 0 0 – – 0 0 40 0$/);
+      expect(await textOf(row)).toMatch(/^order:<> 0 0 – – 0 0 0 40$/);
       await page.getByText('the figures are complete since').waitFor();
     });
 

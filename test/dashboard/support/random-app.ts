@@ -84,7 +84,7 @@ export class RandomApp {
         ...(minHold ? ({ minHold: '1h', ttl: '1h' } as const) : {}),
       };
       const mayShare = typeof keys === 'string' && PLAIN.includes(keys) && !minHold;
-      const sharing = mayShare ? this.pick(['none', 'none', 'hand off', 'join']) : 'none';
+      const sharing = mayShare ? this.pick(['none', 'hand off', 'join']) : 'none';
       const use = async (lock: LockHandle): Promise<unknown> => {
         if (sharing === 'join') return this.pick(this.live).join(lock.serialize());
         if (sharing === 'hand off') lock.serialize({ keep: '1h' });

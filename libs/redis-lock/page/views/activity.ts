@@ -68,7 +68,8 @@ function troublesIn(rows: readonly TemplateRow[]): Trouble[] {
     label: text.failures[code] ?? code,
     countOf: ({ failed }) => failed?.[code] ?? 0,
   }));
-  return [counted('timedOut'), counted('busy'), ...failures, counted('lost')];
+  // A line's place decides its colour, so the rare ones come last.
+  return [counted('timedOut'), counted('busy'), counted('lost'), ...failures];
 }
 
 function plots({ points, every, keep }: Activity, troubles: readonly Trouble[]): TemplateResult {
