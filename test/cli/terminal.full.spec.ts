@@ -111,6 +111,32 @@ describeWithTerminal('In a terminal', () => {
     });
   });
 
+  test.each([
+    ['ends the hand-off that it has shown', false],
+    ['spares a hand-off that began during the prompt', true],
+  ])('release %s', async (_, isReplaced) => {
+    const client = fixture.client();
+    const handOff = async (): Promise<string> => client.run('order:7', (lock) => lock.serialize({ keep: '10m' }));
+    const first = await handOff();
+    const terminal = run(['release', 'order:7']);
+    await terminal.shows(/Take order:7 away\? /);
+    if (isReplaced) await (await client.join(first)).release().then(handOff);
+    terminal.type('y\n');
+    expect([await terminal.exit(), await fixture.isFree('order:7')]).toEqual([Number(isReplaced), !isReplaced]);
+  });
+
+  test("release says that a waiter's removal can fail several callers", async () => {
+    const client = fixture.client();
+    await fixture.client().acquire('order:7');
+    client.acquire('order:7', { wait: '1m' }).catch(() => undefined);
+    await waitFor(async () => (await client.inspect('order:7')).waiting === 1, { what: 'the caller is queued' });
+    const { waiters } = await client.inspect('order:7');
+    const terminal = run(['release', 'order:7', '--member', waiters[0]?.member ?? '']);
+    await terminal.shows(/Take order:7 away from/);
+    expect(terminal.shown).toContain('it stands for all callers in its process');
+    expect(terminal.shown).not.toContain('next waiter');
+  });
+
   test('release says that readers lose the lock together', async () => {
     await fixture.client().acquire('order:7', { mode: 'read' });
     const terminal = run(['release', 'order:7']);

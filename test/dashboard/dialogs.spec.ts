@@ -1,7 +1,8 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
-import type { LockClient, LockDetails } from 'nestjs-redis-lock/core';
+import type { LockClient, LockDetails, LockError, LockOptions } from 'nestjs-redis-lock/core';
 import { age } from '../../libs/redis-lock/page/texts/format.js';
 import { coreOf } from '../../libs/redis-lock/src/client/core-of.js';
+import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';
 import { randomOf } from '../../testkit/campaign/plan.ts';
 import { SEED } from '../support/assertions/seed.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
@@ -91,6 +92,77 @@ describe("The dashboard's dialogs", () => {
       yield { before, isWaitedFor: (page.state.open?.waiting ?? 0) > 0, buttons: page.buttons, act };
     }
   }
+
+  describe('that stay open while the lock changes', () => {
+    /** Opens the dialog of a lock's last button with that label. */
+    async function offer(label: string): Promise<TextPage> {
+      const page = openPage();
+      page.open('order');
+      await fixture.sleep(SETTLE_MS);
+      page.buttons.findLast((button) => button.label === label)?.click();
+      return page;
+    }
+
+    async function confirm(page: TextPage): Promise<string> {
+      const dialog = page.dialog;
+      dialog.confirm();
+      await fixture.sleep(100);
+      return dialog.text;
+    }
+
+    /** A process that waits for a held lock. `failed` has the names of its callers that got LOCK_BUSY. */
+    async function waitingProcess({ reports }: { reports: boolean }) {
+      await fixture.client().acquire('order');
+      const [client, failed] = [fixture.client(), [] as string[]];
+      if (reports) new Reporter(client as never);
+      const wait = (name: string, options: LockOptions = {}): void =>
+        void client
+          .acquire('order', { wait: '1h', ...options })
+          .catch(({ code }: LockError) => code === 'LOCK_BUSY' && failed.push(name));
+      return { wait, failed };
+    }
+
+    test.each([true, false])('spare the fair callers that come meanwhile, if reporting is %s', async (reports) => {
+      const { wait, failed } = await waitingProcess({ reports });
+      wait('shown');
+      const page = await offer('Remove…');
+      for (let n = 0; n < 12; n++, await fixture.sleep(200)) wait('later', { fair: true });
+      await confirm(page);
+      expect(failed).toEqual(['shown']);
+    });
+
+    test('spare a caller that comes after the row has left', async () => {
+      const { wait, failed } = await waitingProcess({ reports: true });
+      wait('shown', { wait: '3s' });
+      const page = await offer('Remove…');
+      await fixture.sleep(3_000);
+      expect(page.dialog.text).toContain('nothing will change');
+      wait('later');
+      await fixture.sleep(3_000);
+      expect([await confirm(page), failed]).toEqual([expect.stringContaining('nothing will change'), []]);
+    });
+
+    test('spare a later hand-off', async () => {
+      const client = fixture.client();
+      const handOff = async (): Promise<string> => client.run('order', (lock) => lock.serialize({ keep: '1m' }));
+      const first = await handOff();
+      const page = await offer('Release…');
+      await (await client.join(first)).release();
+      const second = await handOff();
+      await confirm(page);
+      await using joined = await client.join(second);
+      expect([page.posted.length, joined.held]).toEqual([1, true]);
+    });
+
+    test("don't take a lock that can't be read for free", async () => {
+      await fixture.client().acquire('order');
+      const page = await offer('Release…');
+      fixture.stopServers();
+      page.open('order');
+      await fixture.sleep(8_000);
+      expect([page.state.open?.isStale, page.dialog.text]).toEqual([true, expect.stringContaining('two callers')]);
+    });
+  });
 
   describe.each([2, 5])('on random locks of %i processes', (processes) => {
     test('name the callers that a removal fails, as their row does', async () => {

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import { toWaits } from '../../libs/redis-lock/src/dashboard/reporting/callers.js';
 import { parseMessage } from '../../libs/redis-lock/src/dashboard/reporting/parse-message.js';
 import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';
 import { sleep, time } from '../../libs/redis-lock/src/shared/time.js';
@@ -18,6 +19,12 @@ function* withJunk(message: object): Generator<object> {
 describe('Messages between processes', () => {
   const fixture = MemoryFixture.use();
   afterEach(() => TextPage.restoreGlobals());
+
+  test('are valid however many different numbers of permits the callers want', () => {
+    const report = new Reporter(fixture.client({ store: fixture.store }).client as never).report(0, []);
+    const callers = times(2_000).map((_, permits) => ({ key: 'bytes', template: 'bytes', waitedMs: 1, permits }));
+    expect(parseMessage(JSON.stringify({ ...report, waits: toWaits(callers, []) }))).toHaveProperty('report');
+  });
 
   test('never harm a process or its page, whichever field has junk', async () => {
     jest.spyOn(time, 'pause').mockImplementation(sleep as never);

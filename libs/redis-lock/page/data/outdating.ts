@@ -20,24 +20,12 @@ export function untilProcessReturns(key: string, target: LockMember, among: 'hol
   };
 }
 
-/** Until a cooldown begins after the action. */
-export function untilNextCooldown(key: string): Outdating {
-  const endIn = ({ open }: PageState): number => (open?.key === key && open.restsUntil) || 0;
+/** Until a cooldown or a hand-off begins after the action. */
+export function untilNext(key: string, field: 'restsUntil' | 'handOffToken'): Outdating {
+  const valueIn = ({ open }: PageState): number => (open?.key === key && open[field]) || 0;
   return (before) => {
-    const known = endIn(before);
-    return (state) => ![0, known].includes(endIn(state));
-  };
-}
-
-/** Until the lock is handed off again. */
-export function untilNextHandOff(key: string): Outdating {
-  return () => {
-    let hasEnded = false;
-    return ({ open }) => {
-      const isHandedOff = open?.key === key && open.handedOff;
-      hasEnded ||= !isHandedOff;
-      return hasEnded && isHandedOff;
-    };
+    const known = valueIn(before);
+    return (state) => ![0, known].includes(valueIn(state));
   };
 }
 

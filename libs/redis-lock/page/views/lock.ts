@@ -85,11 +85,12 @@ function holdText(row: LockRow, now: number): string | undefined {
 }
 
 /** A cooldown and a hand-off have no row among the holders. */
-function endButton(ui: Ui, row: LockRow): TemplateResult | typeof nothing {
-  const { restsUntil, handedOff } = row;
-  if (restsUntil === undefined && !handedOff) return nothing;
-  const confirm = (): void =>
-    restsUntil === undefined ? confirmHandOffEnd(row, ui) : confirmCooldownEnd(row, restsUntil, ui);
+function endButton(ui: Ui, row: LockRow & Pick<OpenLock, 'handOffToken'>): TemplateResult | typeof nothing {
+  const { restsUntil, handOffToken } = row;
+  const confirm =
+    (restsUntil && ((): void => confirmCooldownEnd(row, restsUntil, ui))) ??
+    (handOffToken && ((): void => confirmHandOffEnd(row, handOffToken, ui)));
+  if (!confirm) return nothing;
   return html`<button type="button" class="danger" @click=${confirm}>${text.release.button}</button>`;
 }
 
@@ -143,9 +144,6 @@ function shareText({ mode, permits, callers, nodes }: Partial<Holder>, row: Lock
   return parts.filter(Boolean).join(' · ');
 }
 
-/** How many waiting members the server names. */
-const MOST_WAITERS = 100;
-
 /** Describes what a waiter wants, and how many callers it stands for. */
 function waitersOf(waiter: Waiter, open: OpenLock): string {
   const parts = [
@@ -188,10 +186,9 @@ function queue(ui: Ui, open: OpenLock): TemplateResult {
           : nothing
       }
     </tr>`;
-  const members = open.waiters.reduce((sum, { otherMembers = [] }) => sum + 1 + otherMembers.length, 0);
   return html`
     <h2 id="queue">${text.queue}</h2>
-    ${members < MOST_WAITERS ? nothing : html`<p class="muted">${text.firstOnly(open.waiters.length)}</p>`}
+    ${open.hasMoreWaiters ? html`<p class="muted">${text.firstOnly(open.waiters.length)}</p>` : nothing}
     ${table('members queue', 'queue', columns, open.waiters.map(line))}
   `;
 }

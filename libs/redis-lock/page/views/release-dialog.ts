@@ -1,7 +1,7 @@
 import { html, type TemplateResult } from 'lit-html';
-import type { Holder, LockRow, Waiter } from '../../src/dashboard/frames.js';
+import type { Holder, LockRow, OpenLock, Waiter } from '../../src/dashboard/frames.js';
 import { end, release, removeWaiters } from '../data/actions.js';
-import { untilNextCooldown, untilNextHandOff, untilProcessReturns } from '../data/outdating.js';
+import { untilNext, untilProcessReturns } from '../data/outdating.js';
 import type { PageState } from '../data/page-state.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
@@ -22,7 +22,7 @@ export function confirmRelease(shown: LockRow, holder: Holder, { state, redraw }
   };
   const details = ({ now }: Ui): TemplateResult => html`<p>${words.held(time(holder.since), now - holder.since)}</p>`;
   const consequences = (): string[] => {
-    const row = latest(shown, state);
+    const row = latest(key, state) ?? shown;
     const current = row.holders.find(({ member }) => member === holder.member);
     if (!current) return [words.hasLeft];
     const mayBeShared = current.callers !== 1 && (current.mode === 'read' || row.isKindUnknown);
@@ -55,25 +55,39 @@ function whatRemains({ held, readers, permits, handedOff, isKindUnknown }: LockR
 export function confirmRemoval(key: string, shown: Waiter, { state, redraw }: Ui): void {
   const words = text.removal;
   const name = processName(shown);
-  // Callers come and go while the dialog is open, and their process queues a new member after each of its turns.
-  const current = (): Waiter | undefined =>
-    state.open?.waiters.find(({ id, member }) => member === shown.member || (id !== undefined && id === shown.id));
+  let row: Waiter | undefined = shown;
+  // Callers come and go while the dialog is open, and their process queues a new member after each of its turns. Once the
+  // row has left the queue, a later one with the same ID has other callers.
+  const current = (): Waiter | undefined => {
+    const [last, open] = [row, latest(key, state)];
+    if (!last || !open) return last;
+    const isSame = (other: Waiter): boolean =>
+      (last.id !== undefined && other.id === last.id) || membersOf(last).includes(other.member);
+    return (row = open.waiters.find(isSame));
+  };
   const act = async (signal: AbortSignal): Promise<string> => {
-    const { member, otherMembers = [] } = current() ?? shown;
-    return (await removeWaiters(key, [member, ...otherMembers], signal)) ? words.done(name) : words.nothing(name);
+    // This is the row as the dialog last described it. A member that has joined since it was opened may be a fair caller.
+    const members = row?.id
+      ? [row.member]
+      : membersOf(shown).filter((member) => row && membersOf(row).includes(member));
+    return (await removeWaiters(key, members, signal)) ? words.done(name) : words.nothing(name);
   };
   const details = ({ now }: Ui): TemplateResult => {
     const { since, callers } = current() ?? shown;
     return html`<p>${words.waited(time(since), now - since, callers !== 1)}</p>`;
   };
   const consequences = (): string[] => {
-    const row = current();
+    const { isCandidate, isFair, callers } = current() ?? {};
     if (!row) return [words.hasLeft];
-    if (row.isCandidate) return [words.ofCandidate];
-    return [row.isFair ? words.ofFair : words.ofRow(row.callers), words.others];
+    if (isCandidate) return [words.ofCandidate];
+    return [isFair ? words.ofFair : words.ofRow(callers), words.others];
   };
   const [title, lasts] = [words.title(name), untilProcessReturns(key, shown, 'waiters')];
   openDialog({ kind: 'lock', name: key, title, details, consequences, confirm: words.confirm, act, lasts }, redraw);
+}
+
+function membersOf({ member, otherMembers = [] }: Waiter): string[] {
+  return [member, ...otherMembers];
 }
 
 /** Opens a dialog that offers to end a lock's cooldown. */
@@ -85,26 +99,30 @@ export function confirmCooldownEnd(row: LockRow, restsUntil: number, { state, re
     return isEnded ? done : nothing;
   };
   const details = () => html`<p>${cooldownText(row)}</p>`;
-  const lasts = untilNextCooldown(key);
+  const lasts = untilNext(key, 'restsUntil');
   openDialog({ kind: 'lock', name: key, title, details, consequences, confirm, act, lasts }, redraw);
 }
 
 /** Opens a dialog that offers to end a lock's hand-off. */
-export function confirmHandOffEnd(shown: LockRow, { state, redraw }: Ui): void {
+export function confirmHandOffEnd(shown: LockRow, token: number, { state, redraw }: Ui): void {
   const { key } = shown;
   const words = text.endHandOff;
   const act = async (signal: AbortSignal): Promise<string> =>
-    (await end({ action: 'endHandOff', key }, signal)).isEnded ? words.done : words.nothing;
+    (await end({ action: 'endHandOff', key, token }, signal)).isEnded ? words.done : words.nothing;
   const consequences = (): string[] => {
-    const { held, handedOff } = latest(shown, state);
-    if (!handedOff) return [words.isOver];
+    const open = latest(key, state);
+    if (open && open.handOffToken !== token) return [words.isOver];
+    const { held } = open ?? shown;
     return [held > 0 ? text.release.keptBy(held) : text.release.frees, words.lateJoin];
   };
   const { title, confirm } = words;
-  openDialog({ kind: 'lock', name: key, title, consequences, confirm, act, lasts: untilNextHandOff(key) }, redraw);
+  openDialog(
+    { kind: 'lock', name: key, title, consequences, confirm, act, lasts: untilNext(key, 'handOffToken') },
+    redraw,
+  );
 }
 
-/** The list's row serves until the lock's details arrive. */
-function latest(shown: LockRow, { open }: PageState): LockRow {
-  return open?.key === shown.key ? open : shown;
+/** The lock as it is now; undefined until its details have arrived, and while it can't be read. */
+function latest(key: string, { open }: PageState): OpenLock | undefined {
+  return open?.key === key && !open.isStale ? open : undefined;
 }

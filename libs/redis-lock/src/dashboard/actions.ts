@@ -29,7 +29,7 @@ export interface ReleaseResponse {
  * lock from the next holder.
  */
 export type EndRequest =
-  | { readonly action: 'endHandOff'; readonly key: string }
+  | { readonly action: 'endHandOff'; readonly key: string; readonly token: number }
   | {
       readonly action: 'endCooldown';
       readonly key: string;

@@ -126,14 +126,7 @@ describe('a page', () => {
     });
 
     test.each([
-      [
-        'reports',
-        reporting,
-        [
-          { callers: 1, isFair: true },
-          { callers: 40, otherMembers: { length: 2 } },
-        ],
-      ],
+      ['reports', reporting, [{ callers: 1, isFair: true }, { callers: 40 }]],
       ["doesn't report", silent, [{ otherMembers: { length: 3 } }]],
     ])('and has one row for the callers of a process that %s, except for known fair ones', async (_, process, rows) => {
       for (let n = 0; n < 3; n++) await silent().acquire('partner', { permits: 3, ttl: '1h' });
@@ -257,6 +250,17 @@ describe('a page', () => {
       expect(row?.waiting).toBe(waiting);
     },
   );
+
+  test('has the fair callers of an open lock, although their process waits for more keys than it reports', async () => {
+    const client = reporting();
+    for (let n = 0; n < 250; n++) fixture.queue(client, `order:${n}`, times(4, { reentrant: false }));
+    await silent().acquire('stock');
+    fixture.queue(client, 'stock', times(2, { fair: true }));
+    await shown();
+    const { page } = open('stock');
+    await fixture.pass(2_000);
+    expect(page.open?.waiters).toMatchObject([{ isFair: true }, { isFair: true }]);
+  });
 
   test('knows that a process may wait for more keys than its report has room for', async () => {
     const client = reporting();

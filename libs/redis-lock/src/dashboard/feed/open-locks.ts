@@ -1,4 +1,6 @@
 import type { LockClient } from '../../client/lock-client.js';
+import { coreOf } from '../../client/core-of.js';
+import { readToken } from '../../client/inspecting/end-hand-off.js';
 import { toLockDetails, type LockDetails } from '../../client/inspecting/lock-details.js';
 import { describeFreeKey } from '../../store/lock-store.js';
 import type { LockEvent, LockRow, OpenLock } from '../frames.js';
@@ -51,11 +53,17 @@ export class OpenLocks {
     if (next === undefined || count === undefined) return;
     this.viewers.delete(next);
     this.viewers.set(next, count);
-    const lock = await this.deps.client.inspect(next).catch(() => undefined);
+    const [lock, handOffToken] = await this.read(next).catch(() => []);
     const before = this.byKey.get(next);
     if (!this.viewers.has(next)) return;
-    if (lock) this.byKey.set(next, this.toOpenLock(lock, before, this.deps.updateList(lock)));
+    if (lock) this.byKey.set(next, { ...this.toOpenLock(lock, before, this.deps.updateList(lock)), handOffToken });
     else this.byKey.set(next, { ...(before ?? this.blankLock(next)), isStale: true });
+  }
+
+  private async read(key: string): Promise<[LockDetails, handOffToken: number | undefined]> {
+    const { client } = this.deps;
+    const lock = await client.inspect(key);
+    return [lock, lock.handedOff ? await readToken(coreOf(client), key) : undefined];
   }
 
   private blankLock(key: string): OpenLock {
@@ -67,6 +75,7 @@ export class OpenLocks {
       ...(listed ?? this.deps.rowOf(lock, before)),
       holders: toHolders(lock, this.deps.reportOf, [...(before?.holders ?? []), ...(listed?.holders ?? [])]),
       waiters: toWaiters(lock, this.deps.waitsOf(lock.key)),
+      hasMoreWaiters: lock.waiting > lock.waiters.length,
       events: [],
     };
   }

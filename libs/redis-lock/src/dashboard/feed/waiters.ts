@@ -11,20 +11,24 @@ export type WaitsByProcess = ReadonlyMap<string, Waits> | undefined;
 
 /**
  * The rows of a lock's queue. A fair caller has a member of its own. The other callers of a process that want the same
- * permits share all of their members, and the removal of any one fails them all, so they are a single row.
+ * permits share all of their members, and the removal of any one fails them all, so they are a single row. If a process
+ * hasn't said which of its members are fair, that row has all of them.
  *
  * The reported callers that have no member, such as those behind a local holder, come last.
  */
 export function toWaiters({ kind, waiters }: LockDetails, waits: WaitsByProcess): Waiter[] {
-  const isFair = (waiter: LockWaiter): boolean => reportedFor(waiter, waits)?.fair?.includes(waiter.member) ?? false;
   const rowId = (client: string, permits: number | undefined): string => `${client} ${permits}`;
-  const rows = Map.groupBy(waiters, (waiter) =>
-    isFair(waiter) ? waiter.member : rowId(clientOf(waiter.member), waiter.permits),
-  ) as Map<string, [LockWaiter, ...LockWaiter[]]>;
+  const rows = Map.groupBy(waiters, (waiter) => {
+    const { fair, ordinary } = reportedFor(waiter, waits) ?? {};
+    // A member that is newer than the report is taken for fair if all reported callers are.
+    const isAlone = fair && (!ordinary || fair.includes(waiter.member));
+    return isAlone ? waiter.member : rowId(clientOf(waiter.member), waiter.permits);
+  }) as Map<string, [LockWaiter, ...LockWaiter[]]>;
   const queued = [...rows].map(([id, [first, ...others]]): Waiter => {
-    if (isFair(first)) return { ...first, callers: 1, isFair: true };
-    const reported = ordinaryOf(reportedFor(first, waits));
-    const row = { ...first, id, ...(others.length > 0 && { otherMembers: others.map(({ member }) => member) }) };
+    const all = reportedFor(first, waits);
+    if (all?.fair?.includes(first.member)) return { ...first, callers: 1, isFair: true };
+    const reported = ordinaryOf(all);
+    const row = { ...first, ...(all?.ordinary ? { id } : { otherMembers: others.map(({ member }) => member) }) };
     if ([first, ...others].every((waiter) => isCandidate(waiter, reported))) return { ...row, isCandidate: true };
     // The store knows only when a member has joined its queue. A member outlasts callers that time out, and a process
     // queues a new one after each of its turns.

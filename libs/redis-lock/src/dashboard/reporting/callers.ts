@@ -3,7 +3,7 @@ import { MAX_FAIR, MAX_READERS, MAX_WAITS, type Callers, type Waits } from './me
 
 /**
  * The keys that the callers of a process wait for, those with the most of them first.
- * @param openKeys the keys whose fair callers are named.
+ * @param openKeys the keys that come before all others, and whose fair callers are named.
  */
 export function toWaits(all: Iterable<ObservedCaller>, openKeys: readonly string[]): Waits[] {
   const waiting = Iterator.from(all).filter(({ waitedMs }) => waitedMs !== undefined);
@@ -11,10 +11,11 @@ export function toWaits(all: Iterable<ObservedCaller>, openKeys: readonly string
     const describe = openKeys.includes(key) ? sumUpWithFair : sumUp;
     const byPermits = Map.groupBy(callers, ({ permits }) => permits);
     if (byPermits.has(undefined)) return { key, ...describe(callers) };
-    const shares = [...byPermits].map(([permits, group]) => ({ ...describe(group), permits }));
+    const shares = [...byPermits].slice(0, MAX_WAITS).map(([permits, group]) => ({ ...describe(group), permits }));
     return { key, ...sumUp(callers), shares };
   });
-  return waits.sort((one, other) => other.callers - one.callers).slice(0, MAX_WAITS);
+  const isOpen = ({ key }: Waits): number => Number(openKeys.includes(key));
+  return waits.sort((one, other) => isOpen(other) - isOpen(one) || other.callers - one.callers).slice(0, MAX_WAITS);
 }
 
 /** How many callers read under each member of a process. The members with the most of them are preferred. */
@@ -27,7 +28,6 @@ export function toReaders(all: Iterable<ObservedCaller>): Record<string, number>
 function sumUpWithFair(waiting: readonly ObservedCaller[]): Callers {
   const fair = waiting.flatMap(({ queuedAs }) => queuedAs ?? []).slice(0, MAX_FAIR);
   const ordinary = waiting.filter(({ queuedAs }) => queuedAs === undefined);
-  if (fair.length === 0) return sumUp(waiting);
   return { ...sumUp(waiting), fair, ...(ordinary.length > 0 && { ordinary: sumUp(ordinary) }) };
 }
 

@@ -1,6 +1,8 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock/core';
 import { MemoryFixture } from '../../../../../test/support/fixtures/memory-fixture.js';
+import { coreOf } from '../../client/core-of.js';
+import { readToken } from '../../client/inspecting/end-hand-off.js';
 import { endShown } from './lock-actions.js';
 
 const fixture = MemoryFixture.use();
@@ -75,12 +77,15 @@ describe('the end of a cooldown', () => {
 });
 
 describe('the end of a hand-off', () => {
+  let token = 0;
   const end = async (client: LockClient): ReturnType<typeof endShown> =>
-    endShown(client as never, { action: 'endHandOff', key: 'report' }, 'ann');
+    endShown(client as never, { action: 'endHandOff', key: 'report', token }, 'ann');
 
   async function handedOff(): Promise<{ client: LockClient; text: string }> {
     const { client } = fixture.client({ store: fixture.store });
-    return { client, text: await client.run('report', (lock) => lock.serialize({ keep: '1m' })) };
+    const text = await client.run('report', (lock) => lock.serialize({ keep: '1m' }));
+    token = await readToken(coreOf(client), 'report');
+    return { client, text };
   }
 
   test('passes the lock to a waiter at once, and a late join is refused', async () => {

@@ -29,7 +29,7 @@ export async function endShown(client: LockClient, request: EndRequest, by: stri
   const core = coreOf(client);
   const key = core.checkKey(request.key);
   const outcome = await (request.action === 'endHandOff'
-    ? endHandOff(core, key, by)
+    ? endHandOff(core, key, request.token, by)
     : endCooldown(core, key, Date.now() + request.restMs, by));
   if (outcome === 'unsupported') throw new HttpError(400, UNSUPPORTED);
   return { isEnded: outcome === 'ended' };

@@ -46,7 +46,7 @@ export async function readAction(request: IncomingMessage, parsed: unknown): Pro
     throw new HttpError(415, 'The body must be JSON.');
   }
   const body = (parsed ?? (await readJson(request)) ?? {}) as Readonly<Record<string, unknown>>;
-  const { action, key, member, isWaiter, restMs, task, tick, until, seen } = body;
+  const { action, key, member, isWaiter, restMs, token, task, tick, until, seen } = body;
   switch (action) {
     case 'release':
       if (typeof key === 'string' && isOptionalText(member))
@@ -56,8 +56,8 @@ export async function readAction(request: IncomingMessage, parsed: unknown): Pro
       if (typeof key === 'string' && typeof restMs === 'number') return { action, key, restMs };
       throw new HttpError(400, 'The body must have "key" as a string, and "restMs" as a number.');
     case 'endHandOff':
-      if (typeof key === 'string') return { action, key };
-      throw new HttpError(400, 'The body must have "key" as a string.');
+      if (typeof key === 'string' && typeof token === 'number') return { action, key, token };
+      throw new HttpError(400, 'The body must have "key" as a string, and "token" as a number.');
     case 'run':
       if (typeof task === 'string' && (tick === undefined || typeof tick === 'number')) return { action, task, tick };
       throw new HttpError(400, 'The body must have "task" as a string, and optionally "tick" as a number.');
