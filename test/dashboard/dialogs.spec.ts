@@ -131,15 +131,28 @@ describe("The dashboard's dialogs", () => {
       expect(failed).toEqual(['shown']);
     });
 
-    test('spare a caller that comes after the row has left', async () => {
+    test.each([false, true])('spare a caller that follows the shown one at once, if fair is %s', async (fair) => {
       const { wait, failed } = await waitingProcess({ reports: true });
-      wait('shown', { wait: '3s' });
+      wait('shown', { wait: SETTLE_MS + 100 });
       const page = await offer('Remove…');
-      await fixture.sleep(3_000);
-      expect(page.dialog.text).toContain('nothing will change');
-      wait('later');
-      await fixture.sleep(3_000);
+      await fixture.sleep(110);
+      wait('later', { fair });
+      await fixture.sleep(1_100);
       expect([await confirm(page), failed]).toEqual([expect.stringContaining('nothing will change'), []]);
+    });
+
+    test('keep their word that a hand-off is over, although the process that has joined passes the lock on', async () => {
+      const client = fixture.client();
+      const first = await client.run('order', (lock) => lock.serialize({ keep: '1m' }));
+      const page = await offer('Release…');
+      const joined = await client.join(first);
+      await fixture.sleep(SETTLE_MS);
+      expect(page.dialog.text).toContain('nothing will change');
+      joined.serialize({ keep: '1m' });
+      await joined.release();
+      await fixture.sleep(SETTLE_MS);
+      await confirm(page);
+      expect(await client.inspect('order')).toMatchObject({ handedOff: true });
     });
 
     test('spare a later hand-off', async () => {

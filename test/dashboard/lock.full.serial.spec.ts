@@ -278,7 +278,7 @@ describeWithRedis('The page of one lock', () => {
       const dialog = page.getByRole('dialog', { name: /^Remove .* from the queue\?$/ });
       await dialog.getByRole('button', { name: 'Remove from the queue' }).click();
       expect(await removed).toMatchObject({ code: 'LOCK_BUSY' });
-      expect(await textOf(page.locator('.outcome', { hasText: /./ }))).toMatch(/ is no longer in the queue\.$/);
+      expect(await textOf(page.locator('.outcome', { hasText: /./ }))).toMatch(/ have left the queue\.$/);
       await page.getByText('The queue in Redis is empty.').waitFor();
       expect(await fixture.isLocked('order:7')).toBe(true);
     });

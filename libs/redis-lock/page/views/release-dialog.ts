@@ -55,32 +55,27 @@ function whatRemains({ held, readers, permits, handedOff, isKindUnknown }: LockR
 export function confirmRemoval(key: string, shown: Waiter, { state, redraw }: Ui): void {
   const words = text.removal;
   const name = processName(shown);
-  let row: Waiter | undefined = shown;
-  // Callers come and go while the dialog is open, and their process queues a new member after each of its turns. Once the
-  // row has left the queue, a later one with the same ID has other callers.
+  // The dialog keeps to the members that were shown. A later member of that process may stand for quite other callers.
+  const isShown = (member: string): boolean => membersOf(shown).includes(member);
   const current = (): Waiter | undefined => {
-    const [last, open] = [row, latest(key, state)];
-    if (!last || !open) return last;
-    const isSame = (other: Waiter): boolean =>
-      (last.id !== undefined && other.id === last.id) || membersOf(last).includes(other.member);
-    return (row = open.waiters.find(isSame));
+    const open = latest(key, state);
+    return open ? open.waiters.find((row) => membersOf(row).some(isShown)) : shown;
   };
   const act = async (signal: AbortSignal): Promise<string> => {
-    // This is the row as the dialog last described it. A member that has joined since it was opened may be a fair caller.
-    const members = row?.id
-      ? [row.member]
-      : membersOf(shown).filter((member) => row && membersOf(row).includes(member));
-    return (await removeWaiters(key, members, signal)) ? words.done(name) : words.nothing(name);
+    const row = current();
+    const isRemoved = row && (await removeWaiters(key, membersOf(row).filter(isShown), signal));
+    return isRemoved ? words.done(name) : words.nothing(name);
   };
   const details = ({ now }: Ui): TemplateResult => {
     const { since, callers } = current() ?? shown;
     return html`<p>${words.waited(time(since), now - since, callers !== 1)}</p>`;
   };
   const consequences = (): string[] => {
-    const { isCandidate, isFair, callers } = current() ?? {};
+    const row = current();
     if (!row) return [words.hasLeft];
-    if (isCandidate) return [words.ofCandidate];
-    return [isFair ? words.ofFair : words.ofRow(callers), words.others];
+    if (row.isCandidate) return [words.ofCandidate];
+    const { callers } = membersOf(row).every(isShown) ? row : shown;
+    return [row.isFair ? words.ofFair : words.ofRow(callers), words.others];
   };
   const [title, lasts] = [words.title(name), untilProcessReturns(key, shown, 'waiters')];
   openDialog({ kind: 'lock', name: key, title, details, consequences, confirm: words.confirm, act, lasts }, redraw);
@@ -107,11 +102,14 @@ export function confirmCooldownEnd(row: LockRow, restsUntil: number, { state, re
 export function confirmHandOffEnd(shown: LockRow, token: number, { state, redraw }: Ui): void {
   const { key } = shown;
   const words = text.endHandOff;
+  // A process that has joined can hand the lock off again, under the same token.
+  let isOver = false;
   const act = async (signal: AbortSignal): Promise<string> =>
-    (await end({ action: 'endHandOff', key, token }, signal)).isEnded ? words.done : words.nothing;
+    !isOver && (await end({ action: 'endHandOff', key, token }, signal)).isEnded ? words.done : words.nothing;
   const consequences = (): string[] => {
     const open = latest(key, state);
-    if (open && open.handOffToken !== token) return [words.isOver];
+    isOver ||= open !== undefined && open.handOffToken !== token;
+    if (isOver) return [words.isOver];
     const { held } = open ?? shown;
     return [held > 0 ? text.release.keptBy(held) : text.release.frees, words.lateJoin];
   };

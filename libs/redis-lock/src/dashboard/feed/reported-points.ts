@@ -24,10 +24,9 @@ export class ReportedPoints {
     const { byStart, known } = this;
     for (const point of points) byStart.set(point.at, point);
     for (const at of byStart.keys()) if (Math.abs(Date.now() - at) > KEEP_POINTS_MS) byStart.delete(at);
-    // A process that has missed a request leaves a gap. With Redlock, an earlier report can arrive later.
-    const isAdjacent = after <= known.until;
-    this.known = isAdjacent
-      ? { after: Math.min(after, known.after), until: Math.max(until, known.until) }
-      : { after, until };
+    // With Redlock, an earlier report can arrive later.
+    if (until < known.until) return;
+    // A process that has missed a request leaves a gap.
+    this.known = { after: after <= known.until ? Math.min(after, known.after) : after, until };
   }
 }

@@ -24,11 +24,11 @@ export function toWaiters({ kind, waiters }: LockDetails, waits: WaitsByProcess)
     const isAlone = fair && (!ordinary || fair.includes(waiter.member));
     return isAlone ? waiter.member : rowId(clientOf(waiter.member), waiter.permits);
   }) as Map<string, [LockWaiter, ...LockWaiter[]]>;
-  const queued = [...rows].map(([id, [first, ...others]]): Waiter => {
+  const queued = [...rows.values()].map(([first, ...others]): Waiter => {
     const all = reportedFor(first, waits);
     if (all?.fair?.includes(first.member)) return { ...first, callers: 1, isFair: true };
     const reported = ordinaryOf(all);
-    const row = { ...first, ...(all?.ordinary ? { id } : { otherMembers: others.map(({ member }) => member) }) };
+    const row = { ...first, ...(!all?.ordinary && { otherMembers: others.map(({ member }) => member) }) };
     if ([first, ...others].every((waiter) => isCandidate(waiter, reported))) return { ...row, isCandidate: true };
     // The store knows only when a member has joined its queue. A member outlasts callers that time out, and a process
     // queues a new one after each of its turns.
