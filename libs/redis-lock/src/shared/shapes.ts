@@ -3,18 +3,26 @@
 /** Whether a parsed JSON value has the expected type. */
 export type Shape = (value: unknown) => boolean;
 
-/** The largest number that a `Date` can represent. */
-const MAX_NUMBER = 8.64e15;
-
 export const isText: Shape = (value) => typeof value === 'string';
 
 export const isFlag: Shape = (value) => typeof value === 'boolean';
 
-/** A count, a duration or a time. */
-export const isNumber: Shape = (value) => typeof value === 'number' && Math.abs(value) <= MAX_NUMBER;
+/** The largest number that a `Date` can represent. */
+const MAX_TIME = 8.64e15;
+
+export function isTime(value: unknown): value is number {
+  return typeof value === 'number' && Math.abs(value) <= MAX_TIME;
+}
+
+/** A count or a duration. Neither is ever larger than a time. */
+export const isNumber: Shape = isTime;
 
 export function optional(shape: Shape): Shape {
   return (value) => value === undefined || shape(value);
+}
+
+export function oneOf(values: readonly unknown[]): Shape {
+  return (value) => values.includes(value);
 }
 
 export function listOf(shape: Shape, maxLength: number): Shape {

@@ -3,7 +3,17 @@ import { KEPT_RUNS } from '../../client/tasks/data/task-record.js';
 import { TASK_PREFIX } from '../../client/tasks/data/task-keys.js';
 import { LOCK_ERROR_CODES } from '../../shared/lock.errors.js';
 import { parseJson } from '../../shared/parse-json.js';
-import { isFlag, isNumber, isText, listOf, objectOf, optional, recordOf, type Shape } from '../../shared/shapes.js';
+import {
+  isFlag,
+  isNumber,
+  isText,
+  listOf,
+  objectOf,
+  oneOf,
+  optional,
+  recordOf,
+  type Shape,
+} from '../../shared/shapes.js';
 import type { RecordedRun } from '../../shared/task-status.js';
 import { LOCK_EVENTS, type LockEvent, type TaskSkip } from '../frames.js';
 import type { Callers, Point, Report, ReportedHotKey, ReportRequest, Tally, Waits } from './messages.js';
@@ -18,7 +28,6 @@ const MAX_ITEMS = 1_000;
 const MAX_BUCKET = 200;
 
 const list = (shape: Shape): Shape => listOf(shape, MAX_ITEMS);
-const oneOf = (names: readonly unknown[]): Shape => names.includes.bind(names);
 
 const [mayBeText, mayBeNumber, mayBeFlag] = [isText, isNumber, isFlag].map(optional) as [Shape, Shape, Shape];
 const WHERE = { at: isNumber, host: isText, pid: isNumber };

@@ -4,7 +4,7 @@ import { parseDuration, RETENTION } from '../../../shared/duration.js';
 import { assertKnownOptions, throwInvalidOption, type Subject } from '../../../shared/invalid-option.js';
 import { isAnyTemporal, isTemporal, type TemporalValue } from '../../../shared/temporal.js';
 import { time } from '../../../shared/time.js';
-import { isTime } from '../data/task-record.js';
+import { isTime } from '../../../shared/shapes.js';
 
 /** A time: ms since 1970, a `Date`, a `Temporal.Instant`, or ISO 8601 text with its offset, such as `'2026-03-01T02:00Z'`. */
 export type TaskTime = number | Date | TemporalValue<'Instant'> | string;

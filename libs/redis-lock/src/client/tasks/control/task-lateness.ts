@@ -2,7 +2,8 @@ import type { RecordedRun, TaskHealth } from '../../../shared/task-status.js';
 import { time } from '../../../shared/time.js';
 import { OVERDUE_AFTER_MS, WRONG_CLOCK_MS } from '../data/durations.js';
 import { latestDeclared, type TaskState } from '../data/task-state.js';
-import { isRunning, isTime, type Declared, type TaskRecord } from '../data/task-record.js';
+import { isRunning, type Declared, type TaskRecord } from '../data/task-record.js';
+import { isTime } from '../../../shared/shapes.js';
 import { currentPause, isPausedTick } from '../data/task-settings.js';
 import { intervalOf, isAhead, nextDueAt } from '../data/tick-timing.js';
 

@@ -1,5 +1,6 @@
 import type { RecordedRun } from '../../../shared/task-status.js';
 import { parseJson } from '../../../shared/parse-json.js';
+import { isTime } from '../../../shared/shapes.js';
 
 /** How many runs of a task are remembered. */
 export const KEPT_RUNS = 20;
@@ -94,11 +95,6 @@ export function isRunning({ ms, abandoned }: RecordedRun): boolean {
 export function parseDeclared(value: Declared | undefined): Declared | undefined {
   const isValid = isTime(value?.at) && typeof (value.schedule ?? '') === 'string' && isTime(value.nextTick ?? 0);
   return isValid ? value : undefined;
-}
-
-/** Whether a value is a number that a `Date` can represent. */
-export function isTime(value: unknown): value is number {
-  return typeof value === 'number' && !Number.isNaN(new Date(value).getTime());
 }
 
 function parseRuns(list: unknown): RecordedRun[] {

@@ -1,4 +1,5 @@
-import { parseDeclared, isTime, type Declared } from './task-record.js';
+import { parseDeclared, type Declared } from './task-record.js';
+import { isTime } from '../../../shared/shapes.js';
 import { parseJson } from '../../../shared/parse-json.js';
 
 /** How many pauses are remembered, for nodes that were down the whole time. */
