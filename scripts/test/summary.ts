@@ -3,17 +3,22 @@ import type { AggregatedResult, TestResult } from '@jest/test-result';
 import { lineOf } from '../../testkit/counts.ts';
 import { root } from '../../testkit/run.mjs';
 
+const NOTHING_RAN =
+  'FAILED, because no test ran. Check your filter. If a server or the ORMs are missing, `npm run test:long` installs ' +
+  'them, and takes the same arguments.';
+
 /**
  * Summarizes a Jest run. Returns the counts, and a text that lists the failed tests, the skip reasons and the counts.
  *
- * @param options `noSkips`: a skipped test counts as failed, unless its title says that it doesn't apply
+ * @param options `noSkips`: a skipped test counts as failed, unless its title says that it doesn't apply.
+ * `maySkipAll`: the run passes even if every test was skipped.
  */
 export function summaryOf(
   results: Pick<
     AggregatedResult,
     'success' | 'numPassedTests' | 'numFailedTests' | 'numRuntimeErrorTestSuites' | 'testResults'
   >,
-  { noSkips = false }: { noSkips?: boolean } = {},
+  { noSkips = false, maySkipAll = false }: { noSkips?: boolean; maySkipAll?: boolean } = {},
 ) {
   const { success, numPassedTests, numFailedTests, numRuntimeErrorTestSuites, testResults } = results;
   // A spec that can't be loaded counts as a failure. So does a run that fails without a failed test.
@@ -35,6 +40,11 @@ export function summaryOf(
   const lines = [...reasons]
     .sort(([, one], [, other]) => other - one)
     .map(([reason, count]) => `${String(count).padStart(5)} ${reason}`);
+  // If a filter selects only skipped tests, or no title, Jest reports a success. That would pass for a check that was made.
+  if (!maySkipAll && counts.skipped > 0 && counts.passed + counts.failed === 0) {
+    counts.failed = 1;
+    lines.push(NOTHING_RAN);
+  }
   return { counts, text: [...names, ...lines, lineOf(counts)].join('\n') };
 }
 

@@ -20,7 +20,8 @@ async function runTests(
 }
 
 test.each([
-  [[], 0, /^\d+ did not run: no redis-server=0\n0 passed, 0 failed, \d+ skipped$/],
+  [[], 1, /^\d+ did not run: no redis-server=0\nFAILED, because no test ran.*\n0 passed, 1 failed, \d+ skipped$/],
+  [['--may-skip-all'], 0, /^\d+ did not run: no redis-server=0\n0 passed, 0 failed, \d+ skipped$/],
   [['--no-skips'], 1, /^\d+ FAILED, did not run: no redis-server=0\n0 passed, [1-9]\d* failed$/],
 ])(
   'with the flags %j, a run on a server that is missing exits with %i',
@@ -31,6 +32,18 @@ test.each([
       code,
       summary: expect.stringMatching(summary),
     });
+  },
+  180_000,
+);
+
+test.each([
+  ['no such title', 1, /\nFAILED, because no test ran.*\n0 passed, 1 failed, \d+ skipped$/],
+  ['lists the slowest specs first', 0, /^\d+ did not run: not asked for\n1 passed, 0 failed, \d+ skipped$/],
+])(
+  'a run of two specs with -t "%s" exits with %i',
+  async (title, code, summary) => {
+    const specs = ['test/scripts/run-summary.spec.ts', 'test/support/time/wait-for.spec.ts'];
+    expect(await runTests([...specs, '-t', title])).toEqual({ code, summary: expect.stringMatching(summary) });
   },
   180_000,
 );

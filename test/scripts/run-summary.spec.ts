@@ -47,6 +47,20 @@ describe('The summary of a test run', () => {
     ]);
   });
 
+  test.each([
+    ['the filter leaves out', 'Kysely commits'],
+    ['lacks its ORM', 'Knex (did not run: no ORMs) commits'],
+  ])('fails a run with only a test that %s', (_, title) => {
+    const testResults = [{ testResults: [named(title, 'pending')] }] as unknown as AggregatedResult['testResults'];
+    const { counts, text } = summaryOf({ ...good, numPassedTests: 0, testResults });
+    expect(counts).toEqual({ passed: 0, failed: 1, skipped: 1 });
+    expect(text).toMatch(/\nFAILED, because no test ran\. .*\n0 passed, 1 failed, 1 skipped$/);
+  });
+
+  test('passes a run for which Jest needs no spec, as with --onlyChanged', () => {
+    expect(summaryOf({ ...good, numPassedTests: 0 }).text).toBe('0 passed, 0 failed');
+  });
+
   test('names a spec that could not be loaded as failed', () => {
     const spec = { testFilePath: 'lost.spec.ts', testExecError: new Error('no such module'), testResults: [] };
     const testResults = [spec] as unknown as AggregatedResult['testResults'];
