@@ -44,7 +44,7 @@ describe('code blocks', () => {
   it('are TypeScript that compiles, or are marked as another language', () => {
     expect(problems.filter(({ at }) => !at.startsWith(broken))).toEqual([]);
     const languages = new Set(blocks.map(({ language }) => language));
-    expect([...languages].sort()).toEqual(['diff', 'mermaid', 'sh', 'text', 'ts', 'yaml']);
+    expect([...languages].sort()).toEqual(['diff', 'dockerfile', 'mermaid', 'sh', 'text', 'ts', 'yaml']);
   });
 
   it.each(['README.md', 'docs/decorators.md'])('are found in %s', (page) => {
