@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { root } from '../../testkit/run.mjs';
 
-const FILE = /^<!-- file: \w+\/(\S+) -->\n(?:<!-- [^\n]+ -->\n)*\n```ts\n(.*?)^```$/gms;
+const FILE = /^<!-- file: \w+\/(src\/\S+) -->\n(?:<!-- [^\n]+ -->\n)*\n```ts\n(.*?)^```$/gms;
 /** An alternative that needs `@nestjs/config`. It's only marked as a file so that it can import from the app. */
 const ALTERNATIVE = 'src/configured.module.ts';
 const DIFF = /^```diff\n \/\/ (src\/\S+)\n(.*?)^```$/gms;

@@ -7,10 +7,10 @@ import { describeWithRedisServer } from '../support/servers/redis.js';
 
 const failing = 'test/docs/failing.md';
 
-/** The blocks of a page that are run: all that are TypeScript, less those that say why not. */
+/** The blocks of a page that are run: all that are TypeScript, less those that say why not, or name another spec. */
 function runnable(page: string): CodeBlock[] {
   const blocks = codeBlocks(page, readPage(page));
-  return blocks.filter(({ language, notRun }) => language === 'ts' && notRun === undefined);
+  return blocks.filter(({ language, notRun, runBy }) => language === 'ts' && !notRun && !runBy);
 }
 
 describeWithRedisServer('code blocks that are run', () => {

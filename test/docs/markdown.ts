@@ -11,6 +11,8 @@ export interface CodeBlock {
   readonly file: string | undefined;
   /** The reason in `<!-- not run: reason -->` right before it: it is compiled only. */
   readonly notRun: string | undefined;
+  /** The path in `<!-- run by: path -->` right before it: it needs more than a Redis, so only that spec runs it. */
+  readonly runBy: string | undefined;
 }
 
 const FENCED_BLOCK = /(?<marks>(?:^<!-- [a-z ]+: [^\n]+ -->\n\n?)*)^```(?<language>\S*)[^\n]*\n(?<code>.*?)^```$/gmsu;
@@ -22,8 +24,8 @@ export function codeBlocks(page: string, text: string): CodeBlock[] {
     const codeAt = index + all.lastIndexOf(code, all.length - '```'.length);
     const marked = new Map([...marks.matchAll(MARK)].map(({ groups: mark }) => [mark?.['name'], mark?.['value']]));
     const line = text.slice(0, codeAt).split('\n').length;
-    const [prelude, file, notRun] = ['prelude', 'file', 'not run'].map((name) => marked.get(name));
-    return { page, line, language, code, prelude, file, notRun };
+    const [prelude, file, notRun, runBy] = ['prelude', 'file', 'not run', 'run by'].map((name) => marked.get(name));
+    return { page, line, language, code, prelude, file, notRun, runBy };
   });
 }
 

@@ -4,7 +4,6 @@ import { describe, expect, it } from '@jest/globals';
 import * as library from 'nestjs-redis-lock';
 import { createLockClient, LockError } from 'nestjs-redis-lock';
 import { DEFAULTS } from '../../libs/redis-lock/src/client/options/option-table.js';
-import { hasOrms } from '../../testkit/orms/installed.mjs';
 import { startRedis } from '../../testkit/servers/index.ts';
 import { anchors, codeBlocks, links, sections, table, tableRows } from './markdown.js';
 import { originals, pages as documentation, readPage as read } from './pages.js';
@@ -37,20 +36,25 @@ const plain = (cell = ''): string => /`(.+?)`/.exec(cell)?.[1] ?? cell;
 
 describe('code blocks', () => {
   const blocks = [...originals, ...guides, broken].flatMap((page) => codeBlocks(page, read(page)));
-  // Only the long suite installs Prisma.
-  const hasTypes = (code: string): boolean => hasOrms() || !code.includes('PrismaService');
-  const problems = typeCheck(blocks.filter(({ language, code }) => language === 'ts' && hasTypes(code)));
+  // The blocks with Prisma need a generated client, so the spec that runs them also compiles them.
+  const problems = typeCheck(blocks.filter(({ language, file }) => language === 'ts' && !file?.startsWith('prisma')));
 
   it('are TypeScript that compiles, or are marked as another language', () => {
     expect(problems.filter(({ at }) => !at.startsWith(broken))).toEqual([]);
     const languages = new Set(blocks.map(({ language }) => language));
-    expect([...languages].sort()).toEqual(['diff', 'dockerfile', 'mermaid', 'sh', 'text', 'ts', 'yaml']);
+    expect([...languages].sort()).toEqual(['diff', 'dockerfile', 'mermaid', 'prisma', 'sh', 'text', 'ts', 'yaml']);
   });
 
   it.each(['README.md', 'docs/decorators.md'])('are found in %s', (page) => {
     const found = blocks.filter((block) => block.page === page && block.language === 'ts');
     expect(found).toHaveLength(read(page).match(/```(?:[jt]sx?|javascript|typescript)\b/g)?.length ?? 0);
     expect(found.length).toBeGreaterThan(1);
+  });
+
+  it('name only specs that exist', () => {
+    const specs = blocks.flatMap(({ runBy }) => runBy ?? []);
+    expect(specs.filter((spec) => !existsSync(join(root, spec)))).toEqual([]);
+    expect(specs).not.toEqual([]);
   });
 
   it('with errors are reported, each at its line', () => {

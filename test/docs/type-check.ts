@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import ts from 'typescript';
 import { forJest } from '../../scripts/matrix/page-app.ts';
-import { hasOrms, ORMS_FOLDER } from '../../testkit/orms/installed.mjs';
 import type { CodeBlock } from './markdown.js';
 
 /** Something that the compiler does not like in a block. */
@@ -14,44 +13,34 @@ export interface Problem {
 
 const root = join(import.meta.dirname, '../..');
 
-/** The app's own file that the blocks with Prisma import. */
-const PRISMA_SERVICE: CodeBlock = {
-  page: 'testkit/orms/packages/prisma7/schema.prisma',
-  line: 1,
-  language: 'ts',
-  code: "export { PrismaClient as PrismaService } from 'prisma-client';",
-  file: undefined,
-  prelude: undefined,
-  notRun: undefined,
-};
-
 /** A block as a file; what it uses without showing it comes after it, so that its lines keep their numbers. */
 function sourceOf({ code, prelude }: CodeBlock): string {
   if (prelude === undefined) return forJest(code);
   return `${code}\n${readFileSync(join(root, `test/docs/preludes/${prelude}.ts`), 'utf8')}`;
 }
 
-/** The options of `tsconfig.base.json`: those of a Nest application, strict. */
+/** The strict options of `tsconfig.base.json`, with the target of `nest new`, whose types lack newer globals such as `Temporal`. */
 function compilerOptions(): ts.CompilerOptions {
   const file = join(root, 'tsconfig.base.json');
   const { config } = ts.readConfigFile(file, (path) => ts.sys.readFile(path)) as { config: object };
-  return { ...ts.parseJsonConfigFileContent({ ...config, files: [] }, ts.sys, root).options, noEmit: true };
+  return {
+    ...ts.parseJsonConfigFileContent({ ...config, files: [] }, ts.sys, root).options,
+    target: ts.ScriptTarget.ES2023,
+    lib: ['lib.es2023.d.ts'],
+    noEmit: true,
+  };
 }
 
 /**
  * Type-checks TypeScript blocks, each as a module of its own, against the built library, as a user's project does. Blocks
- * that are files find each other, and what lies beside them.
+ * that are files find each other, and what lies beside them in `folder`.
  */
-export function typeCheck(blocks: readonly CodeBlock[]): Problem[] {
-  const files = new Map(
-    blocks.map((block, index) => [join(root, 'test/docs', block.file ?? `block-${index}.ts`), block]),
-  );
-  if (hasOrms()) files.set(join(root, 'test/docs/prisma.service.ts'), PRISMA_SERVICE);
+export function typeCheck(blocks: readonly CodeBlock[], folder = import.meta.dirname): Problem[] {
+  const files = new Map(blocks.map((block, index) => [join(folder, block.file ?? `block-${index}.ts`), block]));
   const folders = new Set([...files.keys()].map((path) => dirname(path)));
   // redlock's `exports` leave out its types.
   const redlock = [join(root, 'node_modules/redlock/dist/index.d.ts')];
-  const prisma = [join(ORMS_FOLDER, 'prisma7/client/index.d.ts')];
-  const options = { ...compilerOptions(), paths: { redlock, 'prisma-client': prisma } };
+  const options = { ...compilerOptions(), paths: { redlock } };
   const disk = ts.createCompilerHost(options);
   const host: ts.CompilerHost = {
     ...disk,

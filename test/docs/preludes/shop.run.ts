@@ -19,6 +19,7 @@ export class Wallet implements declared.Wallet {
 
 export class LedgerEntry implements declared.LedgerEntry {
   paymentId = 'payment-1';
+  walletId = 1;
   amount = 10;
 }
 

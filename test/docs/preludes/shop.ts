@@ -16,6 +16,7 @@ export declare class Wallet {
 
 export declare class LedgerEntry {
   paymentId: string;
+  walletId: number;
   amount: number;
 }
 

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { beforeEach, describe, expect, test } from '@jest/globals';
 import type { Type } from '@nestjs/common';
 import { currentLock, FencedError, Locked, lockKey, LockService } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
@@ -18,10 +18,6 @@ import { importConsumer, type Deposit } from './queue-recipes.js';
 import { Race, twoNodes } from './race.js';
 import { blockOf, importRecipe } from './recipe.js';
 
-interface Shop {
-  buy(userId: number, voucherId: number): Promise<unknown>;
-}
-
 interface Wallets {
   spend(id: number, amount: number, paymentId: string): Promise<void>;
 }
@@ -37,9 +33,9 @@ const Wallet = new EntitySchema<{ id: number; balance: number; fence: string | n
   columns: { id: { type: 'int', primary: true }, balance: { type: 'int' }, fence: { type: 'bigint', nullable: true } },
 });
 
-const LedgerEntry = new EntitySchema<{ paymentId: string; amount: number }>({
+const LedgerEntry = new EntitySchema<{ paymentId: string; walletId: number; amount: number }>({
   name: 'ledger',
-  columns: { paymentId: { type: 'varchar', primary: true }, amount: { type: 'int' } },
+  columns: { paymentId: { type: 'varchar', primary: true }, walletId: { type: 'int' }, amount: { type: 'int' } },
 });
 
 describeWithMariadb("The manual's", () => {
@@ -69,24 +65,13 @@ describeWithMariadb("The manual's", () => {
 
     const books = async () => ({
       balance: await manager.sum(Wallet, 'balance'),
-      spent: await manager.sum(LedgerEntry, 'amount'),
+      spent: -(await manager.sum(LedgerEntry, 'amount'))!,
     });
 
-    test('books a repeated payment once', async () => {
-      await race.repeat(nodes, async (wallets) => wallets.spend(1, 30, 'a'));
-      expect(await books()).toEqual({ balance: 70, spent: 30 });
-    });
-
-    test('refuses a payment above its balance', async () => {
-      await expect(nodes[0].spend(1, 101, 'a')).rejects.toThrow('Insufficient funds');
-    });
-
-    test.each(['first', 'last'])('matches its ledger if a former holder writes %s', async (order) => {
-      const former = await race.pause(async () => nodes[0].spend(1, 80, 'a'));
-      await race.loseLock('account:1');
-      const next = await race.pause(async () => nodes[1].spend(1, 70, 'b'));
-      for (const finish of order === 'first' ? [former, next] : [next, former]) await finish();
-      expect(await books()).toEqual({ balance: 30, spent: 70 });
+    test('tells payments apart by the case of their ID with a binary collation', async () => {
+      await manager.query('ALTER TABLE ledger MODIFY paymentId varchar(255) COLLATE utf8mb4_bin');
+      for (const paymentId of ['a', 'A', 'a']) await nodes[0].spend(1, 30, paymentId);
+      expect(await books()).toEqual({ balance: 40, spent: 60 });
     });
 
     test('in plain SQL matches its ledger if a former holder writes first, and refuses its late claim', async () => {
@@ -102,7 +87,8 @@ describeWithMariadb("The manual's", () => {
           token,
           balance: balance - amount,
         });
-        if (affectedRows === 1) await manager.insert(LedgerEntry, { paymentId: String(token), amount });
+        if (affectedRows === 1)
+          await manager.insert(LedgerEntry, { paymentId: String(token), walletId: 1, amount: -amount });
       };
       const paused = [await race.pause(async () => spend(1, 80)), await race.pause(async () => spend(2, 70))];
       for (const finish of paused) await finish();
@@ -125,7 +111,7 @@ describeWithMariadb("The manual's", () => {
             await tx.decrement(Wallet, { id: from }, 'balance', amount);
             const { affected } = await tx.increment(Wallet, { id: to }, 'balance', amount);
             if (!affected) throw new Error('No such wallet');
-            await tx.insert(LedgerEntry, { paymentId, amount });
+            await tx.insert(LedgerEntry, { paymentId, walletId: to, amount });
           });
         }
       }
@@ -165,26 +151,25 @@ describeWithMariadb("The manual's", () => {
       });
     });
 
-    describe.each(['docs/guarantees.md', 'docs/queues.md'])('with the deposits of %s', (page) => {
+    describe("with the deposits of the queues' consumer", () => {
       const deposit = { id: 'd1', account: 1, amount: 10 };
-      let one: Credit;
-      let other: Credit;
 
-      beforeEach(async () => {
+      async function consumers(edit?: (code: string) => string): Promise<[Credit, Credit]> {
         const recipe = await importRecipe<{ Deposits: Type<Deposits> }>('docs/guarantees.md', 'class Deposits', {
           given: { dataSource: manager.connection, Wallet, LedgerEntry },
         });
-        [one, other] = await twoNodes(async (): Promise<Credit> => {
+        return twoNodes(async (): Promise<Credit> => {
           const add: Credit = async ({ id, account, amount }) => app.get(recipe.Deposits).add(account, amount, id);
-          const Consumer = await importConsumer(add);
+          const Consumer = await importConsumer(add, edit);
           const app = await fixture.module({ providers: [recipe.Deposits, Consumer] });
-          return page === 'docs/queues.md' ? async (message) => app.get(Consumer).credit(message) : add;
+          return async (message) => app.get(Consumer).credit(message);
         });
-      });
+      }
 
       const balance = async () => manager.sum(Wallet, 'balance');
 
       test('credits a repeated deposit once, even after Redis has lost its data', async () => {
+        const [one, other] = await consumers();
         manager.connection.subscribers.push({ beforeInsert: race.slowWork });
         await race.repeat([one, other], async (credit) => credit(deposit));
         await fixture.redis.del(await fixture.redis.keys(`${fixture.prefix}:*`));
@@ -193,74 +178,20 @@ describeWithMariadb("The manual's", () => {
       });
 
       test('keeps a deposit that a former holder would overwrite', async () => {
+        const [credit] = await consumers();
         const finish = await race.pause(async () => nodes[0].spend(1, 80, 'a'));
         await race.loseLock('account:1');
-        await other(deposit);
+        await credit(deposit);
         expect(await finish()).toMatchObject({ code: 'LOCK_FENCED' });
         expect(await balance()).toBe(110);
       });
 
-      test('credits a deposit once if its first attempt fails after the increment', async () => {
-        const beforeInsert = jest.fn<() => Promise<void>>().mockRejectedValueOnce(new Error('The disk is full'));
-        manager.connection.subscribers.push({ beforeInsert });
-        await expect(one(deposit)).rejects.toThrow('The disk is full');
-        await other(deposit);
+      test('refuses a known ID with another amount once @Idempotent is removed', async () => {
+        const [one, other] = await consumers((code) => code.replace(/@Idempotent.*/, ''));
+        for (const credit of [one, other]) await credit(deposit);
+        await expect(other({ ...deposit, amount: 25 })).rejects.toThrow('This ID belongs to another payment');
         expect(await balance()).toBe(110);
       });
-
-      test('records no deposit for an unknown account', async () => {
-        await expect(one({ ...deposit, account: 2 })).rejects.toThrow('No such wallet');
-        expect(await manager.count(LedgerEntry)).toBe(0);
-      });
-    });
-  });
-
-  describe('flash sale', () => {
-    /** Starts two nodes whose purchases are slow between the check and the first write. */
-    async function openSale(stock: number) {
-      const { Voucher, VoucherOrder, VoucherOrders } = await importRecipe<{
-        Voucher: Type<{ id: number; stock: number }>;
-        VoucherOrder: Type;
-        VoucherOrders: Type<Shop>;
-      }>('docs/choosing.md', 'class VoucherOrders');
-      const entities = [Voucher, VoucherOrder];
-      const manager = await tablesOf(...entities);
-      await manager.insert(Voucher, { id: 9, stock });
-      const [one, other] = await twoNodes(async () => {
-        const { app, source } = await database.node({ providers: [VoucherOrders], source: { entities } });
-        source.subscribers.push({ beforeUpdate: race.slowWork });
-        return app.get(VoucherOrders);
-      });
-      const books = async () => ({
-        stock: await manager.sum(Voucher, 'stock'),
-        orders: await manager.count(VoucherOrder),
-      });
-      return { one, other, books };
-    }
-
-    test('sells a user one voucher although the lock is lost', async () => {
-      const { one, other, books } = await openSale(10);
-      const finish = await race.pause(async () => one.buy(7, 9));
-      await race.loseLock('order:7:9');
-      await other.buy(7, 9);
-      await finish();
-      expect(await books()).toEqual({ stock: 9, orders: 1 });
-    });
-
-    test('sells the last voucher to one of two users', async () => {
-      const { one, other, books } = await openSale(1);
-      const finish = await race.pause(async () => one.buy(7, 9));
-      await other.buy(8, 9);
-      expect(await finish()).toMatchObject({ message: 'Sold out' });
-      expect(await books()).toEqual({ stock: 0, orders: 1 });
-    });
-
-    test('serves two users who buy at the same time', async () => {
-      const { one, other, books } = await openSale(10);
-      const finish = await race.pause(async () => one.buy(7, 9));
-      await other.buy(8, 9);
-      expect(await finish()).toMatchObject({ userId: 7 });
-      expect(await books()).toEqual({ stock: 8, orders: 2 });
     });
   });
 

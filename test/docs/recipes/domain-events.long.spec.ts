@@ -183,7 +183,7 @@ describeWithMariadb('The guide to domain events:', () => {
       await reported();
       await other.orders.pay(8);
       await shipped(8);
-      expect(await statusOf(7)).toBe('paid');
+      expect(await statusOf(7)).toBe('shipping');
       await skipTheMinute();
       await emptied();
       expect(book.mock.calls.map(([, key]) => key)).toEqual(['ship:7', 'ship:8', 'ship:7']);

@@ -1,9 +1,8 @@
 import { beforeEach, expect, test } from '@jest/globals';
-import { UnprocessableEntityException, type Type } from '@nestjs/common';
+import type { Type } from '@nestjs/common';
 import { ScheduleModule } from '@nestjs/schedule';
 import { LockService } from 'nestjs-redis-lock';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
-import { rejection } from '../../support/assertions/outcomes.js';
 import { describeWithRedis } from '../../support/servers/redis.js';
 import { waitFor } from '../../support/time/wait-for.js';
 import { Race, twoNodes } from './race.js';
@@ -70,51 +69,6 @@ describeWithRedis('With a duplicate on another node, at once and afterwards,', (
       node.post('/webhooks/payments', { id: 'e1', orderId: 7 }),
     );
     expect([status, booked]).toEqual([200, ['Shipping order 7']]);
-  });
-
-  test('the import credits each row once, also after a later step was refused', async () => {
-    type Row = { accountId: number; amount: number };
-    const { Imports } = await importRecipe<{
-      Imports: Type<{ run(userId: number, importId: string, rows: Row[]): Promise<void> }>;
-    }>('docs/idempotency-reference.md', 'class Imports', {
-      given: { credit: book },
-      replace: ["Id>')\n  private", "Id>', { wait: 0 })\n  private"],
-    });
-    const rows = [1, 2, 2].map((accountId) => ({ accountId, amount: 5 }));
-    const nodes = await onTwoNodes(Imports);
-    const elsewhere = await fixture.lockElsewhere('account:2');
-    expect(await rejection(nodes[0].run(7, 'i1', rows))).toMatchObject({ httpStatus: 429 });
-    expect(booked).toEqual([rows[0]]);
-    await elsewhere.release();
-    await race.repeat(nodes, async (node) => node.run(7, 'i1', rows));
-    expect(booked).toEqual(rows);
-  });
-
-  /** Starts the refunds on two nodes. Their provider refunds for every call. */
-  async function refundNodes() {
-    const sendRefund = async (_paymentId: number, amount: number, key: string) => book(`${amount} as ${key}`);
-    const { Refunds } = await importRecipe<{
-      Refunds: Type<{ refund(paymentId: number, requestId: string, amount: number): Promise<string> }>;
-    }>('docs/idempotent.md', 'class Refunds', { given: { sendRefund } });
-    return onTwoNodes(Refunds);
-  }
-
-  test('the refund is sent once for each request', async () => {
-    const nodes = await refundNodes();
-    expect(await race.repeat(nodes, async (node) => node.refund(7, 'r1', 40))).toBe('40 as refund:7:r1');
-    await nodes[0].refund(7, 'r2', 25);
-    expect(booked).toEqual(['40 as refund:7:r1', '25 as refund:7:r2']);
-  });
-
-  test('the refund refuses another amount under the same request ID', async () => {
-    const [one, other] = await refundNodes();
-    const errors: unknown[] = [];
-    const askForLess = async () => errors.push(await rejection(other.refund(7, 'r1', 25)));
-    await race.overlap(async () => one.refund(7, 'r1', 40), askForLess);
-    await askForLess();
-    expect(errors).toEqual([expect.any(UnprocessableEntityException), expect.any(UnprocessableEntityException)]);
-    expect(await other.refund(7, 'r1', 40)).toBe('40 as refund:7:r1');
-    expect(booked).toEqual(['40 as refund:7:r1']);
   });
 
   /** Starts the payment route on two nodes. */

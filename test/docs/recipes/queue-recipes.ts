@@ -1,6 +1,6 @@
 import type { Type } from '@nestjs/common';
 import type { LockClient } from 'nestjs-redis-lock';
-import { importRecipe } from './recipe.js';
+import { blockOf, importCode, importRecipe } from './recipe.js';
 
 export interface Deposit {
   id: string;
@@ -19,12 +19,15 @@ interface Invoices {
 }
 
 /** Imports the RabbitMQ consumer, with `book` as the body of its `credit`. */
-export async function importConsumer(book: (deposit: Deposit) => Promise<unknown>): Promise<Type<Consumer>> {
-  const recipe = await importRecipe<{ DepositsConsumer: Type<Consumer> }>('docs/queues.md', 'class DepositsConsumer', {
-    given: { book },
-    replace: [/\/\/ Skip a recorded deposit.*/, 'await book(deposit);'],
-  });
-  return recipe.DepositsConsumer;
+export async function importConsumer(
+  book: (deposit: Deposit) => Promise<unknown>,
+  edit = (code: string) => code,
+): Promise<Type<Consumer>> {
+  const code = blockOf('docs/queues.md', '// Book the deposit').replace(
+    /\/\/ Book the deposit.*/,
+    'await book(deposit);',
+  );
+  return (await importCode<{ DepositsConsumer: Type<Consumer> }>(edit(code), { book })).DepositsConsumer;
 }
 
 /** Delivers the same deposit to account 7 each time, and returns what the consumer tells the broker. */

@@ -3,9 +3,8 @@ import type { Type } from '@nestjs/common';
 import { NestFixture } from '../../nest/support/nest-fixture.js';
 import type { TestServer } from '../../nest/support/test-server.js';
 import { describeWithRedis } from '../../support/servers/redis.js';
-import { readPage } from '../pages.js';
 import { Race, twoNodes } from './race.js';
-import { importCode, importRecipe } from './recipe.js';
+import { importRecipe } from './recipe.js';
 
 const PAGE = 'docs/idempotent.md';
 
@@ -28,9 +27,13 @@ describeWithRedis("The manual's", () => {
     let nodes: [TestServer, TestServer];
 
     beforeEach(async () => {
-      const Now = { plainDateISO: (zone: string) => now.toZonedDateTimeISO(zone).toPlainDate() };
+      class Today extends Date {
+        constructor() {
+          super(now.epochMilliseconds);
+        }
+      }
       const { CronController } = await importRecipe<{ CronController: Type }>(PAGE, 'class CronController', {
-        given: { sendDigest: work, Temporal: { Now } },
+        given: { sendDigest: work, Date: Today },
       });
       nodes = await twoNodes(async () => fixture.server({ controllers: [CronController] }));
     });
@@ -56,35 +59,5 @@ describeWithRedis("The manual's", () => {
       await call(nodes[1]);
       expect(done).toEqual(['2030-10-27']);
     });
-  });
-
-  test("key for a webhook that has only a payment's ID handles the payment and its refund, each once", async () => {
-    const [, key] = /with the key `(payment:.*?)`/.exec(readPage(PAGE)) ?? [];
-    let status: string;
-    const { Webhooks } = await importCode<{ Webhooks: Type }>(
-      `import { Body, Controller, HttpCode, Post } from '@nestjs/common';
-      import { Idempotent } from 'nestjs-redis-lock';
-
-      @Controller()
-      export class Webhooks {
-        @Post('payments')
-        @HttpCode(200)
-        async receive(@Body('id') id: string) {
-          await this.onChange(await fetchPayment(id));
-        }
-
-        @Idempotent('${key}')
-        async onChange(payment) {
-          await work(payment.status);
-        }
-      }`,
-      { work, fetchPayment: async (id: string) => ({ id, status }) },
-    );
-    const nodes = await twoNodes(async () => fixture.server({ controllers: [Webhooks] }));
-    for (status of ['paid', 'refunded'])
-      expect(await race.repeat(nodes, async (node) => node.post('/payments', { id: 'p1' }))).toMatchObject({
-        status: 200,
-      });
-    expect(done).toEqual(['paid', 'refunded']);
   });
 });

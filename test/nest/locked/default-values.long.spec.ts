@@ -76,7 +76,7 @@ describeWithRedis('A parameter with a default in a key', () => {
         @Locked(${offeredIn(refusal)})
         async add(dto: { sku?: string } | undefined, region: 'eu' | 'us' = 'eu', item?: T): Promise<void> {}
       }`;
-    const marks = { prelude: undefined, file: undefined, notRun: undefined };
+    const marks = { prelude: undefined, file: undefined, notRun: undefined, runBy: undefined };
     expect(typeCheck([{ page: 'pasted', line: 1, language: 'ts', code, ...marks }])).toEqual([]);
   }, 300_000);
 
