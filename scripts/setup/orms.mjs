@@ -1,19 +1,10 @@
 import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hasOrms, ORMS_FOLDER, ORMS_STAMP } from '../../testkit/orms/installed.mjs';
+import { hasOrms, ORMS_FOLDER, ORMS_STAMP, PRISMA_ENV } from '../../testkit/orms/installed.mjs';
 import { root, run } from '../../testkit/run.mjs';
 
 const SOURCE = join(root, 'testkit/orms/packages');
-
-/** No telemetry, and no download of the engines that only migrations need. */
-const PRISMA_ENV = {
-  CHECKPOINT_DISABLE: '1',
-  DO_NOT_TRACK: '1',
-  PRISMA_DISABLE_TELEMETRY: '1',
-  PRISMA_SCHEMA_ENGINE_BINARY: process.execPath,
-  PRISMA_QUERY_ENGINE_LIBRARY: process.execPath,
-};
 
 /** Installs the ORMs that some tests run on, unless they're installed already. */
 export async function setUpOrms() {

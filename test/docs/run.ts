@@ -71,8 +71,8 @@ export async function temporaryFolder() {
 }
 
 /** As JavaScript. */
-export function compile(code: string): string {
-  return ts.transpileModule(code, { compilerOptions: COMPILER_OPTIONS }).outputText;
+export function compile(code: string, before: ts.TransformerFactory<ts.SourceFile>[] = []): string {
+  return ts.transpileModule(code, { compilerOptions: COMPILER_OPTIONS, transformers: { before } }).outputText;
 }
 
 /** On the line of the block's first statement stands what it uses without showing it. */

@@ -1,4 +1,4 @@
-import { codeBlocks } from '../markdown.js';
+import { codeBlocks, type CodeBlock } from '../markdown.js';
 import { readPage } from '../pages.js';
 import { compile, temporaryFolder } from '../run.js';
 
@@ -11,10 +11,15 @@ interface Additions {
 }
 
 /** Returns the page's first code block that contains the text. */
-export function blockOf(page: string, text: string): string {
+export function findBlock(page: string, text: string): CodeBlock {
   const block = codeBlocks(page, readPage(page)).find(({ code }) => code.includes(text));
   if (!block) throw new Error(`${page} has no block with ${text}`);
-  return block.code;
+  return block;
+}
+
+/** Returns the code of that block. */
+export function blockOf(page: string, text: string): string {
+  return findBlock(page, text).code;
 }
 
 /** Runs the page's first code block that contains the text, and returns its exports. */
