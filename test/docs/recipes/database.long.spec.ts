@@ -74,6 +74,12 @@ describeWithMariadb("The manual's", () => {
       expect(await books()).toEqual({ balance: 40, spent: 60 });
     });
 
+    test.each(['bigint', 'decimal(12, 2)'])('knows a retry if its columns are %s', async (type) => {
+      await manager.query(`ALTER TABLE ledger MODIFY walletId bigint, MODIFY amount ${type}`);
+      for (const wallets of nodes) await wallets.spend(1, 30, 'a');
+      expect(await books()).toEqual({ balance: 70, spent: 30 });
+    });
+
     test('in plain SQL matches its ledger if a former holder writes first, and refuses its late claim', async () => {
       const [claim = '', read = '', write = ''] = blockOf('docs/guarantees.md', 'UPDATE wallet').split(';');
       const query = async <Result>(sql: string, values: Record<string, number>) =>

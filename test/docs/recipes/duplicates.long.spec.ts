@@ -71,54 +71,6 @@ describeWithRedis('With a duplicate on another node, at once and afterwards,', (
     expect([status, booked]).toEqual([200, ['Shipping order 7']]);
   });
 
-  /** Starts the payment route on two nodes. */
-  async function paymentNodes(charge: (amount: number, key: string) => Promise<unknown>) {
-    const { PaymentsController } = await importRecipe<{ PaymentsController: Type }>(
-      'docs/idempotent.md',
-      'class PaymentsController',
-      { given: { charge } },
-    );
-    const signIn = (request: { headers: Record<string, string> }, _: unknown, next: () => void): void => {
-      Object.assign(request, { user: { id: request.headers['user'] } });
-      next();
-    };
-    return twoNodes(async () =>
-      fixture.server({ controllers: [PaymentsController], configure: (app) => app.use(signIn) }),
-    );
-  }
-
-  test('the payment route has its provider charge each user once after a lost lock', async () => {
-    const charges = new Map<string, number>();
-    const [one, other] = await paymentNodes(async (amount, key) =>
-      race.slowWork().then(() => void charges.set(key, amount)),
-    );
-    const pay = async (node: typeof one, user: string) =>
-      node.post('/payments', { amount: 10 }, { user, 'idempotency-key': 'k1' });
-    const finish = await race.pause(async () => pay(one, 'ann'));
-    await race.loseLock((await fixture.lockedKeys())[0]!);
-    for (const user of ['ann', 'bob']) expect(await pay(other, user)).toMatchObject({ status: 201 });
-    await finish();
-    expect([...charges.values()]).toEqual([10, 10]);
-  });
-
-  test("the payment route gives its provider a new key for a user's next payment", async () => {
-    const [node] = await paymentNodes(async (_amount, key) => book(key));
-    for (const key of ['k1', 'k2'])
-      await node.post('/payments', { amount: 10 }, { user: 'ann', 'idempotency-key': key });
-    expect(new Set(booked).size).toBe(2);
-  });
-
-  test('the payment route charges each user once', async () => {
-    const nodes = await paymentNodes(async (amount) => book({ amount }));
-    for (const [user, amount] of Object.entries({ ann: 10, bob: 20 })) {
-      const { json } = await race.repeat(nodes, async (node) =>
-        node.post('/payments', { amount }, { user, 'idempotency-key': 'k1' }),
-      );
-      expect(json).toEqual({ amount });
-    }
-    expect(booked).toEqual([{ amount: 10 }, { amount: 20 }]);
-  });
-
   test('the consumer credits once, and acknowledges the duplicate', async () => {
     const DepositsConsumer = await importConsumer(async () => book('credit'));
     const answer = await race.repeat(await onTwoNodes(DepositsConsumer), deliver);

@@ -20,10 +20,10 @@ describeWithRedis("The guide's payment route", () => {
   /** Starts two nodes. A response has the number of its charge. */
   async function start(setup: ServerSetup, decorator?: string) {
     const keys: string[] = [];
-    async function charge(_amount: number, key: string): Promise<object> {
+    async function charge(amount: number, key: string): Promise<object> {
       const number = keys.push(key);
       await race.slowWork();
-      return { number };
+      return { number, amount };
     }
     const { PaymentsController } = await importRecipe<{ PaymentsController: Type }>(
       'docs/idempotent.md',

@@ -38,10 +38,10 @@ describeWithRedis('The idempotency reference', () => {
   /** Starts the route on two nodes. Its provider doesn't answer until `answer()`, and charges for every call. */
   async function start(platform: Platform, replace?: Edit) {
     const [charged, answered] = [[] as string[], deferred()];
-    const charge = async (_amount: number, key: string) => {
+    const charge = async (amount: number, key: string) => {
       const id = `charge ${charged.push(key)}`;
       await answered.promise;
-      return { id };
+      return { id, amount };
     };
     const code = replace ? TIMED_ROUTE.replace(...replace) : TIMED_ROUTE;
     if (replace && code === TIMED_ROUTE) throw new Error(`The route has no ${String(replace[0])}`);

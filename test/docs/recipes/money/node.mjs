@@ -1,4 +1,4 @@
-// One node with a recipe as its provider. Its parent makes one call at a time, and can pause that call after any await.
+// One node that runs a recipe. Its parent makes one call at a time, and can pause that call after any await.
 import { enableCompileCache, registerHooks } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { ORMS_FOLDER } from '../../../../testkit/orms/installed.mjs';
@@ -58,29 +58,57 @@ const dataSource = await new DataSource({
 Object.assign(globalThis, { afterAwait, dataSource }, outside, exported);
 
 const { Courier, PrismaService } = exported;
-const app = await NestFactory.createApplicationContext(
-  {
-    module: class App {},
-    imports: [
-      // The limits allow for a busy machine. No recipe blocks the event loop, and the thread would slow each start.
-      RedisLockModule.forRoot({ connection: settings.redisUrl, wait: '50s', commandTimeout: '10s', watchdog: 'main' }),
-      ...(Courier ? (await import('../domain-events-app.mjs')).importsFor(dataSource) : []),
-    ],
-    providers: [
-      ...settings.providers.map((name) => exported[name]),
-      { provide: DataSource, useValue: dataSource },
-      ...(Courier ? [{ provide: Courier, useValue: outside }] : []),
-      ...(PrismaService ? [PrismaService] : []),
-    ],
-  },
-  { logger: false, abortOnError: false },
-);
-const service = app.get(exported[settings.providers[0] ?? '']);
+const classes = settings.providers.map((name) => exported[name]);
+const isRoute = settings.method.startsWith('/');
+const root = {
+  module: class App {},
+  imports: [
+    // The limits allow for a busy machine. No recipe blocks the event loop, and the thread would slow each start.
+    RedisLockModule.forRoot({ connection: settings.redisUrl, wait: '50s', commandTimeout: '10s', watchdog: 'main' }),
+    ...(Courier ? (await import('../domain-events-app.mjs')).importsFor(dataSource) : []),
+  ],
+  controllers: isRoute ? classes : [],
+  providers: [
+    ...(isRoute ? [] : classes),
+    { provide: DataSource, useValue: dataSource },
+    ...(Courier ? [{ provide: Courier, useValue: outside }] : []),
+    ...(PrismaService ? [PrismaService] : []),
+  ],
+};
+const invoke = await (isRoute ? startServer() : startService());
+
+async function startService() {
+  const service = (await NestFactory.createApplicationContext(root, { logger: false, abortOnError: false })).get(
+    classes[0],
+  );
+  return async (/** @type {unknown[]} */ args) => service[settings.method](...args);
+}
+
+async function startServer() {
+  const app = await NestFactory.create(root, { logger: false, abortOnError: false });
+  /** @type {unknown} */
+  let userId;
+  app.useGlobalGuards({
+    canActivate: (context) => Boolean(Object.assign(context.switchToHttp().getRequest(), { user: { id: userId } })),
+  });
+  await app.listen(0, '127.0.0.1');
+  return async (/** @type {any[]} */ [id, key, body]) => {
+    userId = id;
+    const headers = { 'content-type': 'application/json', 'idempotency-key': key ?? '' };
+    const response = await fetch((await app.getUrl()) + settings.method, {
+      method: 'POST',
+      headers,
+      body: JSON.stringify(body),
+    });
+    const text = await response.text();
+    if (!response.ok) throw new Error(text);
+  };
+}
 
 /** @param {unknown[]} args @param {number} pauseAfter */
 async function run(args, pauseAfter) {
   call = { awaits: 0, pauseAfter, resumed: Promise.withResolvers() };
-  const error = await service[settings.method](...args).then(() => undefined, String);
+  const error = await invoke(args).then(() => undefined, String);
   send({ ended: { error, awaits: call.awaits } });
 }
 

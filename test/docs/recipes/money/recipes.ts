@@ -19,18 +19,17 @@ export interface Recipe {
   blocks: [page: string, text: string][];
   /** The classes that Nest creates. The first has the method. */
   providers: string[];
+  /** The method to call. A path is a route, which gets a user's ID, an `Idempotency-Key` and a body. */
   method: string;
   /** The functions that the text only declares. */
   outside?: Record<string, (world: World, ...args: Args) => unknown>;
   seed: string[];
 
   call: Args;
-  /** The ID of `call` with other arguments, or from another user. */
+  /** The ID of `call` with other arguments, or from another user. The first is also tried after a crash. */
   changed: Args[];
   /** Two calls with different IDs, which compete for the same money or stock. */
   rivals?: [Args, Args];
-  /** The call whose values a careless client replaces, if not `call`. */
-  careless?: Args;
   /** More calls that must fail. */
   invalid: Args[];
   /** The error with which the recipe answers a repeat. */
@@ -220,9 +219,11 @@ export const imports: Recipe = {
     [2, 'i', rows(10, 20)],
   ],
   rivals: undefined,
-  // An invalid row leaves the rows before it booked.
-  careless: [1, 'i', rows(10)],
-  invalid: [[1, '', rows(10)]],
+  invalid: [
+    [1, '', rows(10)],
+    [1, 'i', rows(10, -5)],
+    [1, 'i'.repeat(255), rows(10)],
+  ],
   entriesOf: ([, , all]) => (all as object[]).map(Object.values),
 };
 
@@ -269,4 +270,24 @@ export const refund: Recipe = {
   ],
   entries: async (_sql, { effects }) => [...effects.values()],
   entriesOf: ([paymentId, , amount]) => [[paymentId, amount]],
+};
+
+export const route: Recipe = {
+  blocks: [['docs/idempotent.md', 'class PaymentsController']],
+  providers: ['PaymentsController'],
+  method: '/payments',
+  outside: { charge: (world, amount, key) => ({ amount: once(world, key, [amount])[0] }) },
+  seed: [],
+  call: [1, 'k', { amount: 40 }],
+  changed: [
+    [1, 'k', { amount: 25 }],
+    [2, 'k', { amount: 40 }],
+  ],
+  rivals: [
+    [1, 'k', { amount: 40 }],
+    [1, 'l', { amount: 40 }],
+  ],
+  invalid: [[1, 'k', { amount: -5 }]],
+  entries: async (_sql, { effects }) => [...effects.values()],
+  entriesOf: ([, , body]) => [Object.values(body as object)],
 };

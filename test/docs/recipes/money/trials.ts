@@ -43,12 +43,16 @@ async function audit(stage: Stage, calls: Call[]): Promise<string[]> {
   ];
 }
 
-/** Repeats the calls that have failed, as their clients would. At least one call must then have succeeded. */
+/** Repeats the calls that have failed, as their clients would. A call may then fail only if the other rules it out. */
 async function retryAndAudit(stage: Stage, calls: Call[]): Promise<string[]> {
   const last: Call[] = [];
   for (const call of calls) last.push(call.error ? await stage.run(call.args) : call);
-  const hasSuccess = last.some(({ error }) => !error);
-  return [...unless(hasSuccess, outcomes(last)), ...(await audit(stage, last))];
+  const problems = await audit(stage, last);
+  const [done, failed] = [last.find(({ error }) => !error), last.find(({ error }) => error)];
+  if (!failed) return problems;
+  await stage.reset();
+  const isRuledOut = done && (await stage.run(done.args).then(async () => stage.run(failed.args))).error;
+  return [...problems, ...unless(Boolean(isRuledOut), `${outcomes(last)}, which would pass without the fault`)];
 }
 
 /** Runs each case on fresh data. */
@@ -106,9 +110,9 @@ export const conflicting: Trial = async (stage) =>
 
 /** On fresh data, and after the right call, for which a careless one could pass. */
 export const careless: Trial = async (stage) => {
-  const { call, careless: right = call, invalid } = stage.recipe;
-  return each(stage, pairs([...(carelessly(right) as Args[]), ...invalid], [false, true]), async ([args, isLater]) => {
-    const earlier = isLater ? [await stage.run(right)] : [];
+  const { call, invalid } = stage.recipe;
+  return each(stage, pairs([...(carelessly(call) as Args[]), ...invalid], [false, true]), async ([args, isLater]) => {
+    const earlier = isLater ? [await stage.run(call)] : [];
     const [first, retry] = [await stage.run(args), await stage.run(args)];
     const mustFail = invalid.includes(args) || /undefined|null/.test(show(args));
     const isRight = first.error ? Boolean(retry.error) : !retry.error && !mustFail;
@@ -157,6 +161,15 @@ export function dailyLimit({ losesLock }: { losesLock: boolean }): Trial {
     });
 }
 
+/** MySQL and MariaDB find the row in any spelling, so a click in another spelling must wait for the same lock. */
+export const otherSpelling: Trial = async (stage) =>
+  each(stage, await stepsOf(stage), async (step) => {
+    const [first, second] = await stage.overlap(['cafe5', 7], ['CAFE5 ', 7], { step, bothPause: true });
+    const isUnknown = stage.servers.type === 'postgres';
+    return [...allSucceed(isUnknown ? [first!] : [first!, second!]), ...(await audit(stage, [first!]))];
+  });
+
+/** Without `READ COMMITTED`, this fails only with MariaDB's snapshot isolation, which a full run turns on. */
 export const twoBuyers: Trial = async (stage) =>
   each(stage, await overlapsOf(stage), async (overlap) => allSucceed(await stage.overlap([1, 8], [2, 8], overlap)));
 
