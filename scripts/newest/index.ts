@@ -67,11 +67,12 @@ if ((await copy.run('npm', [...install, '--no-audit', ...newest, 'ioredis5@npm:i
 // @nestjs/schedule pins its own copy of cron, and the specs need it to use the same copy as they do.
 rmSync(join(copy.folder, 'node_modules/@nestjs/schedule/node_modules/cron'), { recursive: true, force: true });
 
-// The other ORMs have a folder of their own, where Prisma 6 and 7 keep their major version.
+// The other ORMs have a folder of their own, where Prisma 6 and 7 and TypeORM 0.3 keep their major version.
+const ranges: Record<string, string> = { [PRISMA_DRIVER]: driverOfNewestPrisma(), 'typeorm-0.3': 'npm:typeorm@0.3' };
 for (const workspace of ['.', 'prisma6', 'prisma7', 'prisma8']) {
   const range = { prisma6: '6', prisma7: '7' }[workspace] ?? 'latest';
   const names = Object.keys(manifest(join(ORM_PACKAGES, workspace)).dependencies).map(
-    (name) => `${name}@${name === PRISMA_DRIVER ? driverOfNewestPrisma() : range}`,
+    (name) => `${name}@${ranges[name] ?? range}`,
   );
   const where = ['--prefix', ORM_PACKAGES, ...(workspace === '.' ? [] : ['--workspace', workspace])];
   if ((await copy.run('npm', ['install', '--package-lock-only', '--no-audit', ...where, ...names])) !== 0)
