@@ -62,12 +62,14 @@ const UNNOTICED_LOSS: Edit = ["<paymentId>'", "$&, { onLost: 'warn' }"];
 /** A retry during the first request would get a 409, which other specs cover. */
 const RETRIES_WAIT: Edit = ["keep: '24h'", "$&, wait: '50s'"];
 
+const NO_CHECK: Edit = [/if \(typeof code.*/, ''];
+
 /** Each trial must be able to fail, so each gets a recipe with a mistake that readers make. */
 const PLANTED: [mistake: string, recipe: recipes.Recipe, edit: Edit, trial: trials.Trial, problem: RegExp][] = [
   ['no @Locked', recipes.payment, [/@Locked.*/, ''], trials.dailyLimit({ losesLock: false }), /success.*success/],
   ['no check for a repeat', recipes.coupon, [/if \(await tx.existsBy.*/, ''], trials.repeated, /Duplicate entry/],
   ['any known ID as a repeat', recipes.deposit, [/\(known\?.*\)/, '(known)'], trials.conflicting, /25, 'a' ]: success/],
-  ['no check of the arguments', recipes.coupon, [/if \(typeof code.*/, ''], trials.careless, /\[ 0, 7 ]: success/],
+  ['no check of the arguments', recipes.coupon, NO_CHECK, trials.careless, /\[ 0, 7 ]: success/],
   ['a claim without a token', recipes.spend, [/await fencedUpdate\(manager.*/, ''], trials.lostLock, /balances/],
   ['its own amount as the result', recipes.refund, ['amount: refund.amount', 'amount'], trials.crash, /25 ]: success/],
 ];
@@ -120,6 +122,13 @@ describeWithServers('On MariaDB,', () => {
 
   describe('the route', () => {
     passes(Stage.use(recipes.route, servers, 'TypeORM 1', RETRIES_WAIT), trialsFor(recipes.route));
+  });
+
+  // TypeORM 1 refuses `undefined` itself, so this also shows that the nodes load the older version.
+  describeIf(hasOrms(), 'ORMs')('a recipe with no check of the arguments on TypeORM 0.3', () => {
+    const stage = Stage.use(recipes.coupon, servers, 'TypeORM 0.3', NO_CHECK);
+    test('fails its trial', async () =>
+      expect(await trials.careless(stage)).toContainEqual(expect.stringContaining('[ undefined, 7 ]: success')));
   });
 
   describe.each(PLANTED)('a recipe with %s', (_, recipe, edit, trial, problem) => {

@@ -103,10 +103,15 @@ export const repeated: Trial = async (stage) => {
   });
 };
 
+/** Two users have different locks, so one of them can get a duplicate-key error. Its retry must get a 409 or a 422. */
 export const conflicting: Trial = async (stage) =>
-  each(stage, pairs(await stepsOf(stage), conflictsOf(stage)), async ([step, calls]) =>
-    retryAndAudit(stage, await stage.overlap(...calls, { step })),
-  );
+  each(stage, pairs(await stepsOf(stage), conflictsOf(stage)), async ([step, both]) => {
+    const calls = await stage.overlap(...both, { step });
+    const refused = calls.find(({ error }) => error);
+    const error = refused && (await stage.run(refused.args)).error;
+    const isClear = !error || /ConflictException|UnprocessableEntityException|"statusCode":422/.test(error);
+    return [...unless(isClear, `a retry gets ${error}`), ...(await retryAndAudit(stage, calls))];
+  });
 
 /** On fresh data, and after the right call, for which a careless one could pass. */
 export const careless: Trial = async (stage) => {
