@@ -210,7 +210,9 @@ export function describeByHand(orms: OrmFixture): void {
         expect([await service[method](skip, tx), orms.warned()]).toMatchObject([{ ran: false }, []]);
         expect(await skip()).toMatchObject({ ran: false });
       });
-      expect(nest.logs.of('warn')).toEqual([expect.stringMatching(/^\[KEPT_BY_TRANSACTION].*skipped.*handed tx/)]);
+      expect(nest.logs.of('warn')).toEqual([
+        expect.stringMatching(/^\[KEPT_BY_TRANSACTION].*skipped.*pass it the transaction/),
+      ]);
     });
 
     test('makes a call that is not handed it wait, unless it is inside holdLocks', async () => {
@@ -220,7 +222,9 @@ export function describeByHand(orms: OrmFixture): void {
         await node.locks.run('invoice', () => 1, { wait: '1s' }),
       ];
       await expect(byHand(node.orm, work)).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
-      expect(nest.logs.of('warn')).toEqual([expect.stringMatching(/^\[KEPT_BY_TRANSACTION].*handed tx.*holdLocks/)]);
+      expect(nest.logs.of('warn')).toEqual([
+        expect.stringMatching(/^\[KEPT_BY_TRANSACTION].*pass it the transaction.*holdLocks/),
+      ]);
       await holdLocks(async () => [await byHand(node.orm, work), await byHand(node.orm, work)]);
       expect(await tables.numbers()).toEqual([1, 2]);
     });

@@ -52,8 +52,9 @@ export class PoolWaiters {
       // All but one counts as full: the holder's transaction may have the last connection, and need a second one.
       if (size < (database?.poolSize ?? Infinity) - 1 || (size === 1 && !isHeldHere)) continue;
       const text =
-        `Transactions that wait for a lock hold ${size} of the ${database?.poolSize} connections of the database pool, ` +
-        `so other queries in this process can stall, also those of a holder. ${LOCK_FIRST}`;
+        `Transactions that wait for a lock hold ${size} of the ${database?.poolSize} connections of the database ` +
+        "pool, so other queries in this process can stall, including the queries of the lock's holder. " +
+        LOCK_FIRST;
       warn(text);
       return { text, isCertain: isHeldHere, isLogged: true };
     }
@@ -64,8 +65,8 @@ export class PoolWaiters {
     const count = unseen ? this.countLike(unseen) : 0;
     if (count > 1) {
       warn(
-        `${count} transactions in this process were waiting for locks, each with a connection. If that is the whole ` +
-          `pool, a holder gets none. ${LOCK_FIRST}`,
+        `${count} transactions in this process were waiting for locks, each with a database connection. If they ` +
+          `occupy the whole pool, the lock's holder can't get a connection. ${LOCK_FIRST}`,
       );
     }
     const who = onKey.size === 1 ? '1 waiter is inside a transaction' : `${onKey.size} waiters are inside transactions`;

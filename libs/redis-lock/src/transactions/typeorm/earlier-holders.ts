@@ -9,8 +9,8 @@ import type { RunnerTransaction, Snapshot } from './runner-transaction.js';
 
 const REENTERED =
   "a read would miss what an earlier call has written, because that call's transaction is still open. Read in that " +
-  'transaction. If that transaction does not await this call, give the call "reentrant: false". If the read may ' +
-  'miss it, give the call "watchTransactions: false".';
+  'transaction. If that transaction does not await this call, give the call "reentrant: false". If the read ' +
+  `doesn't need the earlier call's changes, give the call "watchTransactions: false".`;
 
 /** @throws LockTransactionError if a read bypasses a transaction in which the previous call has written its table. */
 export function assertSeesPreviousCall(

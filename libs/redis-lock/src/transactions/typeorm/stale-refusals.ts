@@ -126,7 +126,7 @@ function staleReadError(guard: LockScope, isRead: boolean, isListener: boolean, 
   const rule = isListener ? 'Emit after the commit, or give the listener a transaction of its own.' : LOCK_FIRST;
   const readCommitted = isLevelKnown
     ? 'use READ COMMITTED on the server ("transaction-isolation = READ-COMMITTED" for MySQL and MariaDB),'
-    : "since the isolation level couldn't be found out, name READ COMMITTED";
+    : "since the isolation level couldn't be found out, set READ COMMITTED explicitly";
   return new LockTransactionError(
     guard.hold.key.text,
     'staleRead',
