@@ -191,10 +191,10 @@ describeWithRedisServer('The doctor reports', () => {
   });
 
   test.each([
-    ['+wait', 'PASS replicas: 2 replicas, in sync: locks wait for one by default'],
+    ['+wait', 'PASS replicas: 2 replicas, in sync: locks wait for one replica by default'],
     [
       '-wait',
-      'WARN replicas: 2 replicas, in sync, but WAIT is refused: locks wait for none, so a failover can lose them',
+      'WARN replicas: 2 replicas, in sync, but WAIT is refused: locks wait for no replica, so a failover can lose locks',
     ],
   ])('whether locks wait for one of two replicas, for a user with %s', async (right, finding) => {
     const lines = [0, 1].map((n) => `slave${n}:ip=10.0.0.${n},port=7000,state=online,offset=9,lag=0\r\n`);

@@ -86,6 +86,6 @@ describeWithRedisServer('The doctor reports', () => {
     expect(findings).toContainEqual(expect.stringMatching(/^WARN nodes: Failing: 127\.0\.0\.1:\d+ \(master,fail\)$/));
     expect(findings).toContainEqual(expect.stringMatching(/^FAIL connection: .*ECONNREFUSED/));
     const { stdout } = await cli(['doctor', '--cluster', `127.0.0.1:${first.port}`]);
-    expect(stdout).toContain('If it had no replica, skip REPLICATE');
+    expect(stdout).toContain('If that server had no replica, skip CLUSTER REPLICATE');
   });
 });

@@ -4,11 +4,12 @@ import { readSlots } from '../cluster-slots.js';
 const SLOTS = 16_384;
 const SLOTS_REMEDY =
   'Run redis-cli --cluster check, and then --cluster fix, unless a server lists only itself: --cluster fix there ' +
-  'creates a second Cluster. Rejoin that server with CLUSTER MEET and CLUSTER REPLICATE. If it had no replica, skip ' +
-  'REPLICATE: run CLUSTER FORGET <its old ID> on all others, then --cluster fix on one of them.';
+  'creates a second Cluster. Rejoin that server with CLUSTER MEET and CLUSTER REPLICATE. If that server had no ' +
+  'replica, skip CLUSTER REPLICATE. Instead, run CLUSTER FORGET <its old ID> on all other servers, then ' +
+  '--cluster fix on one of those servers.';
 const NODES_REMEDY =
-  'Restart them, but a crashed master only after its replica, if any, has taken over. To remove a dead server ' +
-  'without slots, run CLUSTER FORGET on all others.';
+  'Restart these servers. If a crashed master has a replica, restart that master only after the replica has taken ' +
+  'over. To remove a dead server without slots, run CLUSTER FORGET on all other servers.';
 
 const slots: Check = {
   name: 'slots',

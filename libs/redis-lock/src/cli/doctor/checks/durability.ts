@@ -11,7 +11,7 @@ const SAVE = "run CONFIG REWRITE (without a config file, change the server's arg
 const TURN_ON_AOF =
   'On every server, replicas too, run CONFIG SET appendonly yes. Wait until INFO shows aof_rewrite_in_progress:0 and ' +
   `aof_base_size above 0. Only then ${SAVE}, or Redis restarts empty.`;
-const STAY_DOWN = 'Keep a server that lost its data down for the longest ttl or minHold';
+const STAY_DOWN = 'If a server has lost its data, keep it stopped for as long as your longest ttl or minHold';
 
 async function readReplicas(server: Server): Promise<readonly Replica[]> {
   const found = parseReplicas(String(await server.call('INFO', 'replication')));
@@ -30,8 +30,8 @@ const persistence: Check = {
       return warn(
         `${isAppendOnly ? `appendfsync ${sync}` : 'appendonly no'}: a node that restarts without its locks breaks ` +
           'mutual exclusion',
-        `Run CONFIG SET appendfsync always. ${isAppendOnly ? `Then ${SAVE}.` : TURN_ON_AOF} ` +
-          `${STAY_DOWN}. Wait another ttl before stopping the next.`,
+        `Run CONFIG SET appendfsync always. ${isAppendOnly ? `Then ${SAVE}.` : TURN_ON_AOF} ${STAY_DOWN}. Wait ` +
+          'another ttl before stopping the next server.',
       );
     }
     if (isAppendOnly) {
@@ -66,9 +66,9 @@ const replicas: Check = {
     const found = all.length === 0 ? 'None' : `${count(all.length, 'replica')}, in sync`;
     if (all.length < ENOUGH_REPLICAS || topology === 'redlock') return pass(found);
     if (!refusesWait(await server.call('WAIT', 0, 1).catch((error: unknown) => error)))
-      return pass(`${found}: locks wait for one by default`);
+      return pass(`${found}: locks wait for one replica by default`);
     return warn(
-      `${found}, but WAIT is refused: locks wait for none, so a failover can lose them`,
+      `${found}, but WAIT is refused: locks wait for no replica, so a failover can lose locks`,
       'Grant +wait to this user on every server.',
     );
   },
@@ -97,8 +97,8 @@ const minReplicas: Check = {
       if (all.length >= ENOUGH_REPLICAS) return warn(`${found} to a node that starts afterwards`, `Set ${settings}`);
       return warn(
         found,
-        'Give each master two or more replicas, so that locks wait for one. Only then, or losing one server will ' +
-          `stop all writes, set ${settings}`,
+        `Give each master two or more replicas, so that locks wait for one replica. Only then set ${settings} With ` +
+          'fewer replicas, these settings stop all writes when one server is lost.',
       );
     }
     return pass(needed === 0 ? 'Not needed without replicas' : `min-replicas-to-write ${needed}`);
