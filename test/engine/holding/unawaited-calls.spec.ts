@@ -10,7 +10,8 @@ type Call = () => Promise<unknown>;
 
 const fixture = VirtualFixture.use();
 
-const HINT = /doesn't visibly await it\. If it does, .*"reentrant: true"\. If not, .*"reentrant: false"/u;
+const HINT =
+  /doesn't visibly await it\. .*If you do await the call, .*"reentrant: true"\. Otherwise .*"reentrant: false"/u;
 const LOGGED_HINT = expect.stringMatching(new RegExp(`^(?=.*NESTED_CALL_REFUSED).*${HINT.source}`, 'su'));
 
 /** Holds a lock for `ms`, and starts calls inside it. Resolves with how and when each ended. */

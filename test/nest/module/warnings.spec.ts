@@ -151,7 +151,7 @@ describeWithRedis('Warnings in a Nest application', () => {
     const imports = [fixture.lockModule(lock), Feature];
     expect(await failedStartup({ imports })).toMatchObject({
       warning: 'DUPLICATE_MODULE',
-      message: expect.stringContaining('A "name" helps only an import that has other locks'),
+      message: expect.stringContaining('a "name" helps only if that import also uses another Redis'),
     });
   });
 

@@ -52,7 +52,7 @@ describeWithRedis('@CronLocked', () => {
       async helper(): Promise<void> {}
     }
     await expect(fixture.module({ imports: [ScheduleModule.forRoot()], providers: [Billing] })).rejects.toThrow(
-      /Billing\.helper: .* Move @CronLocked to the scheduled method.*outside cron.*@Idempotent.*"minHold: 0"/,
+      /Billing\.helper: .* Move @CronLocked to the scheduled method.*scheduler outside the app.*@Idempotent.*"minHold: 0"/,
     );
   });
 

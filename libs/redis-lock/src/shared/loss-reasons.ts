@@ -16,7 +16,7 @@ export const LOSS_MESSAGES: Record<LockLossReason, readonly [what: string, remed
   expired: [
     'its lease expired before it could be renewed',
     'Check for a slow Redis or a blocked event loop (see "watchdog" and "maxBlocked"), or raise "ttl". With ' +
-      '"renew: false", it must outlast the work.',
+      '"renew: false", "ttl" must be longer than the work takes.',
   ],
   taken: ['Redis no longer lists this holder', 'Check for a failover, flush, restart, eviction or deleted key.'],
   forced: [

@@ -16,7 +16,7 @@ import { describeWithRedisServer, LONG_COMMAND_TIMEOUT, newRedis } from '../../.
 import { waitFor } from '../../../support/time/wait-for.js';
 import { coreOf } from '../../../../libs/redis-lock/src/client/core-of.js';
 
-const REMEDY = 'If you removed them on purpose, restart the application or set "replicas: false"';
+const REMEDY = 'If you removed the replicas on purpose, restart the application or set "replicas: false"';
 const REFUSED = { code: 'LOCK_UNAVAILABLE', message: expect.stringContaining(REMEDY) };
 const DOWN = { status: 'down', problems: [{ reason: 'refusing', message: expect.stringContaining(REMEDY) }] };
 

@@ -28,7 +28,8 @@ export function throwCoalesceNeedsValue(subject: Subject): never {
   throw argumentError(
     subject,
     'work with "coalesce" resolved to an Observable, which each caller would run again. Await it in the work, with ' +
-      "lastValueFrom. If it's shared or has run already, set returns: 'promise', or with run, return it inside an object.",
+      "lastValueFrom. If the Observable is shared or has run already, set returns: 'promise' on the decorator. With " +
+      'locks.run, return such an Observable inside an object.',
   );
 }
 

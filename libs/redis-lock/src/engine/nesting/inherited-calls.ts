@@ -122,11 +122,14 @@ function mayEnter({ running, isIdle, awaiter }: LockScope): boolean {
 function logRemedy({ hold, caller, isRetained }: LockScope, { key, settings }: LockRequest): string {
   const outer = caller?.name ?? 'the holder';
   const why = isRetained
-    ? `isn't visibly awaited by the transaction that keeps the lock of ${outer}. If it is awaited`
-    : `was started inside the lock of ${outer}, which doesn't visibly await it. If it does, as through RxJS or a callback`;
+    ? `needs the lock of ${outer}, which lasts until a transaction ends, but the library can't see that the ` +
+      'transaction awaits the call. If the transaction does await the call'
+    : `was started inside the lock of ${outer}, which doesn't visibly await it. A call re-enters a lock only if the ` +
+      'library can see the await. If you do await the call, as through RxJS or a callback';
   const remedy =
-    `${settings.callerName ?? 'This call'} ${why}, give the call "reentrant: true". If not, it has to wait, and ` +
-    '"reentrant: false" says so. If a mock such as vi.fn() hides the await, set "reentrant: true" only on the test\'s module.';
+    `${settings.callerName ?? 'This call'} ${why}, give the call "reentrant: true". Otherwise the call has to wait ` +
+    'for the lock: give it "reentrant: false" to confirm that. If a mock such as vi.fn() hides the await, set ' +
+    `"reentrant: true" only on the test's module.`;
   const once = settings.callerName ?? labelOf(key);
   hold.owner.warnings.warn('NESTED_CALL_REFUSED', `Lock "${key.text}": ${remedy}`, { once });
   return remedy;

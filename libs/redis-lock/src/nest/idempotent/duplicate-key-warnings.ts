@@ -27,8 +27,8 @@ export function duplicateKeyWarnings(classes: Iterable<Type>, instance: string |
       ([template, methods]) =>
         `${methods.map(({ type, name }) => methodName(type, name)).join(' and ')} share the @Idempotent key ` +
         `"${template}": once one has run, the others return its result without running. Put the operation into ` +
-        'each key, as in "charge:<id>" and "refund:<id>", unless no ID can reach two of them, as with one handler ' +
-        'per type of event.',
+        'each key, as in "charge:<id>" and "refund:<id>". A shared key is safe only if the same ID never reaches ' +
+        'two of these methods, as with one handler per type of event.',
     );
 }
 

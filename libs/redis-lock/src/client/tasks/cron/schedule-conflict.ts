@@ -48,9 +48,10 @@ export class ScheduleConflict {
     this.warnings.warn(
       'TASK_SCHEDULES_DIFFER',
       `Nodes disagree about the task "${this.name}": ${method} has "${schedule}" here, and ` +
-        `${theirs.called ?? 'another node'} has "${theirs.schedule}". Each loses ticks to the other, or runs them a second time. ` +
-        'Give each task its own name, and set "timeZone". If another application shares this "prefix", keep it here. ' +
-        "Stop all of that application's nodes, and change it there, which loses its stored results and task records.",
+        `${theirs.called ?? 'another node'} has "${theirs.schedule}". Each node skips ticks that the other has ` +
+        'taken, or runs them a second time. Give each task its own name, and set "timeZone". If another application ' +
+        `shares this "prefix", leave this application's prefix as it is. Stop all of the other application's nodes, ` +
+        'and change the prefix there. The other application then loses its stored results and task records.',
       { once: `${this.name} ${schedule}` },
     );
   }

@@ -3,8 +3,8 @@ import { isBusyOrTimeout, LockBusyError, type LockError } from '../../../shared/
 import type { Skipped } from '../rules/model.js';
 
 const REMEDY =
-  'The task was called outside its schedule, and did not run. Use runTask, which tells you whether it ran. If a job ' +
-  'calls it for each tenant, only one call runs: loop inside the task instead.';
+  'The task was called outside its schedule, and did not run. Use runTask, which tells you whether it ran. If a ' +
+  'job calls the task once for each tenant, only one call runs: loop inside the task instead.';
 
 /** The errors of skipped calls, as opposed to those of their work. */
 const refusals = new WeakSet<object>();
@@ -14,7 +14,7 @@ export function reasonOfSkip({ takenTick, isPaused, isStandby }: Skipped): strin
   if (isStandby) return 'its option "when" is false on this node';
   if (isPaused) return 'the task is paused';
   if (takenTick === undefined) return 'another run or its cooldown has the lock';
-  return `it counts as the tick of ${new Date(takenTick).toISOString()}, which is taken`;
+  return `the call belongs to the tick of ${new Date(takenTick).toISOString()}, which is already taken`;
 }
 
 /** What a skipped call rejects with. */

@@ -71,10 +71,11 @@ export class TaskReporter {
       const reason = code === 'LOCK_SHUTDOWN' ? 'this process is shutting down' : reasonOfSkip(skipped);
       locks.warnings.warn(
         'TASK_SKIPPED',
-        `${called} was called outside its schedule and did not run, because ${reason}. Use runTask, which tells you ` +
-          'whether it ran, instead of a direct call or "runOnInit". If a second job calls the task, remove that job. ' +
-          'A class in the providers of two modules, or a second ScheduleModule.forRoot(), makes such a job. ' +
-          'If a job calls it for each tenant, only one call runs: loop inside the task instead.',
+        `${called} was called outside its schedule and did not run, because ${reason}. Use runTask, which tells ` +
+          'you whether it ran, instead of a direct call or "runOnInit". If a second cron job calls the task, remove ' +
+          'that job. Nest creates a second job if the class is in the providers of two modules, or if ' +
+          'ScheduleModule.forRoot() is imported twice. If a job calls the task once for each tenant, only one call ' +
+          'runs: loop inside the task instead.',
       );
     }
     locks.engine.monitor.notify((all) => all.taskDue?.({ template, outcome: 'skipped', code }));
@@ -94,7 +95,8 @@ export class TaskReporter {
     this.locks.warnings.warn(
       'TASK_SKIPPED',
       `${this.called} was skipped, because a clock that is or was ahead of this node's has taken its ticks up to ` +
-        `${iso(tick)}. Sync the clocks. Then wait, or use "tasks remove", which forgets a pause and which ticks ran early.`,
+        `${iso(tick)}. Sync the clocks. Then wait until that time, or run the command "tasks remove". That command ` +
+        'also ends a pause of the task, and forgets which ticks ran early.',
       { once: `clock ${this.key.text}` },
     );
   }
@@ -121,8 +123,9 @@ export class TaskReporter {
    * @param retryAt when the next attempt is due; undefined if there is none, and `lost` if this node can't know.
    */
   reportFailure(error: unknown, failed?: Attempt, retryAt?: number | 'lost'): void {
-    const untimed = retryAt === 'lost' ? 'had lost its lock, so the next may already have run' : 'no retry follows';
-    const retry = typeof retryAt === 'number' ? `the next is due at ${iso(retryAt)}` : untimed;
+    const untimed =
+      retryAt === 'lost' ? 'had lost its lock, so the next attempt may already have run' : 'no retry follows';
+    const retry = typeof retryAt === 'number' ? `the next attempt is due at ${iso(retryAt)}` : untimed;
     const which = failed ? ` attempt ${failed.attempt} at its tick of ${iso(failed.tick)}, and ${retry}` : '';
     this.locks.warnings.warn('TASK_FAILED', `${this.called} failed${which}: ${inspect(error)}`);
   }
@@ -149,7 +152,10 @@ function describe(problem: TaskProblem): string {
     return `missed its ${ticks}: no node could start in time. Use runTask with that tick if the work is still needed.`;
   }
   if (problem.kind === 'abandoned' && problem.by)
-    return `did not finish a run by hand of its tick of ${at}: ${unfinished} Listeners redo a tick only once.`;
+    return (
+      `did not finish a run by hand of its tick of ${at}: ${unfinished} An event listener can redo a tick with ` +
+      'runTask only once.'
+    );
   return problem.kind === 'abandoned'
     ? `did not finish attempt ${problem.attempt} at its tick of ${at}: ${unfinished}`
     : `gave up on its tick of ${at} after attempt ${problem.attempt}. Fix the cause, then use runTask with that tick.`;

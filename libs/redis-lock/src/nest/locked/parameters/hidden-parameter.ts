@@ -22,7 +22,8 @@ export function hiddenParameterAdvice(
   const destructured = meant?.property ? `.${meant.property}` : '';
   const example = meant ? `as <${meant.position}${destructured}${source.slice(root.length)}>` : 'counted from 0';
   return (
-    `It reads the array ...${root} of the decorator below, not a parameter of the method. Use the parameter's ` +
-    `position, ${example}, which is right as long as that decorator leaves the existing arguments in place.`
+    `The placeholder reads the array ...${root} of the decorator below, not a parameter of the method. Use the ` +
+    `parameter's position, ${example}, which is right as long as that decorator leaves the existing arguments in ` +
+    'place.'
   );
 }

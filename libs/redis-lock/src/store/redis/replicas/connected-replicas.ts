@@ -12,8 +12,8 @@ export type Ack = ReplicaDemand['ack'];
 
 /** What to do about a master that has lost the replicas for which locks wait by default. */
 export const LOST_REPLICAS_REMEDY =
-  'this master had two or more replicas, and may have been replaced. Restore one, or connect to the new master. If ' +
-  'you removed them on purpose, restart the application or set "replicas: false"';
+  'this master had two or more replicas, and may have been replaced. Restore a replica, or connect to the new ' +
+  'master. If you removed the replicas on purpose, restart the application or set "replicas: false"';
 
 const LOST_REPLICAS = new LockUnavailableError('ping', `no replica is working; ${LOST_REPLICAS_REMEDY}`, {
   retryable: false,

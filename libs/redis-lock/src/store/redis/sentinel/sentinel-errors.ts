@@ -41,8 +41,9 @@ function withTlsHint(client: Redis, what: string): SentinelError {
 
 export function channelsDeniedError(channels: readonly string[]): Error {
   return new Error(
-    'A Sentinel refuses a channel that announces failovers, so a planned one can lose locks and results. Allow ' +
-      `${channels.map((each) => `&${each}`).join(' ')} in the ACL of every Sentinel, and then restart this node.`,
+    'A Sentinel refuses a channel that announces failovers, so a planned failover can lose locks and results. ' +
+      `Allow ${channels.map((each) => `&${each}`).join(' ')} in the ACL of every Sentinel, and then restart this ` +
+      'node.',
   );
 }
 

@@ -11,8 +11,8 @@ export function warnAboutServer({ info, noInfo }: Handshake, own: Notices, dedup
   const policy = parseEvictionPolicy(info);
   if (policy) {
     const refusal = parseMemory(info)
-      ? ' While it evicts, idempotent calls that find no stored result are refused. Turning this warning off lets ' +
-        'them run, perhaps for the second time.'
+      ? ' While Redis evicts keys, idempotent calls that find no stored result throw LockUnavailableError. Turning ' +
+        'this warning off lets those calls run, perhaps for the second time.'
       : '';
     own.warn(
       'EVICTION_ENABLED',
