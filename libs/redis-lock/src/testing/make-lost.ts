@@ -4,9 +4,9 @@ import { LockArgumentError } from '../shared/lock.errors.js';
 import { coreOf } from '../client/core-of.js';
 
 /**
- * Takes a lock away from its holder, as a failover of Redis would. The store no longer has the lock under this owner,
- * and the next caller gets it. Once the promise resolves, `signal` has aborted, and `run` will throw LockLostError with
- * the reason `taken`.
+ * A test helper that makes a holder lose its lock, as a Redis failover would. The lock is removed from the store, so
+ * the next caller gets it. Once the promise resolves, the holder's `signal` has aborted, and the holder's `locks.run`
+ * call will throw LockLostError with the reason `taken`.
  * @param locks the client that holds the key, in memory or on Redis.
  * @throws LockArgumentError if this client doesn't hold the key, LockUnavailableError.
  * @example

@@ -6,7 +6,10 @@ import { LockService } from '../nest/service/lock.service.js';
 
 /** A recorded call. */
 export interface RecordedCall {
-  /** The method that was called. Lock decorators count as `acquire`, and idempotency decorators as `idempotent`. */
+  /**
+   * The `LockService` method that was called. A call of a method with a lock decorator, such as `@Locked`, is recorded
+   * as `acquire`. With an idempotency decorator, it's recorded as `idempotent`.
+   */
   readonly method: 'run' | 'tryRun' | 'acquire' | 'tryAcquire' | 'idempotent';
   /** The key. Several keys are joined by `, `. */
   readonly key: string;

@@ -19,15 +19,18 @@ export interface LockAdmin {
   list(command: ListCommand): Promise<ListReply>;
 
   /**
-   * Like {@link list}, but for the keys that have a stored result or a trace. A key may appear twice. `listTasks` needs
-   * this method.
+   * Returns one page of the keys that have a stored result or a stored trace context. Paging works as in {@link list},
+   * and a key may appear twice. `LockService.listTasks` needs this method.
    * @throws LockArgumentError for a cursor that isn't from an earlier page.
    */
   listStored?(command: ListCommand): Promise<{ readonly keys: readonly string[]; readonly cursor: string | undefined }>;
 
   /**
-   * Removes all holders of a lock, or one member, and grants the lock to the next waiter in the same atomic step. The
-   * store calls `forced` on the listener of each removed member whose inbox is open.
+   * Force-releases a lock: removes all its holders, or only the holder or waiter that `command.member` names. In the
+   * same atomic step, the store passes the lock to the next waiter.
+   *
+   * The store must also notify the client of each removed holder or waiter, by calling `GrantListener.forced`, if that
+   * client is listening.
    */
   force(command: ForceCommand): Promise<ForceReply>;
 }
@@ -38,7 +41,10 @@ export const DESCRIBED_WAITERS = 100;
 /** The holders and waiters of a key. */
 export interface LockDescription {
   readonly key: string;
-  /** All holders. Empty if the key is free, in its `minHold` cooldown, or handed off. */
+  /**
+   * All holders of the lock. The list is empty if the key is free. It's also empty if the key stays locked without a
+   * holder: until `minHold` ends, or after `handOff` until another process joins.
+   */
   readonly holders: readonly DescribedHolder[];
   /** The first {@link DESCRIBED_WAITERS} members in the queue, in order. */
   readonly waiters: readonly DescribedWaiter[];
@@ -46,11 +52,20 @@ export interface LockDescription {
   readonly queued: number;
   /** The total number of permits, as the latest caller specified it. Undefined for a plain lock, or if unknown. */
   readonly limit: number | undefined;
-  /** The remaining `minHold` cooldown, in ms. Undefined unless the cooldown alone keeps the key locked. */
+  /**
+   * How much longer `minHold` keeps the key locked after its release, in ms. Undefined unless `minHold` is the only
+   * thing that keeps the key locked.
+   */
   readonly restMs: number | undefined;
-  /** How many permits are in their `minHold` cooldown, also beside holders. Absent if none is. */
+  /**
+   * How many permits have been released, but are still unavailable because `minHold` hasn't passed. Other permits can
+   * have holders at the same time. Absent if there are no such permits.
+   */
   readonly restingPermits?: number;
-  /** Whether the holder has handed the lock off, and no member has joined it yet. */
+  /**
+   * True if the holder has left through `LockStore.handOff`, which keeps the key locked for another process, and no
+   * process has joined the lock yet.
+   */
   readonly handedOff: boolean;
 }
 
@@ -66,7 +81,7 @@ export interface DescribedHolder {
   readonly remainingMs: number;
   /** False for a grant that the member hasn't confirmed yet. */
   readonly confirmed: boolean;
-  /** How many permits the member holds of a semaphore or read/write lock; undefined for a plain lock. */
+  /** How many permits this holder has, if the lock is a semaphore or a read/write lock. Undefined for a plain lock. */
   readonly permits: number | undefined;
   /** How many servers report this holder, in a store with several servers. */
   readonly nodes?: number;
@@ -98,7 +113,10 @@ export interface ListReply {
   readonly locks: readonly LockDescription[];
   /** The cursor for the next page, with URL-safe characters only; undefined on the last page. */
   readonly cursor: string | undefined;
-  /** How many commands the page took, so that a caller that polls can pace itself. Absent means one. */
+  /**
+   * How many commands the store sent to build this page. A caller that lists locks repeatedly uses the number to limit
+   * its load on the store. Absent means one command.
+   */
   readonly commands?: number;
 }
 
@@ -106,8 +124,11 @@ export interface ListReply {
 export interface ForceCommand {
   readonly key: string;
   /**
-   * The holder or waiter to remove. Absent removes all holders, and also ends a cooldown or a hand-off. With shares,
-   * `minHold` stands for all permits in their cooldown.
+   * The ID of the one holder or waiter to remove. For a semaphore or a read/write lock, the special ID `minHold` frees
+   * all released permits that `minHold` still keeps unavailable.
+   *
+   * If `member` is absent, the store removes all holders. It then also frees a key that stays locked without a holder,
+   * because of `minHold` or `handOff`.
    */
   readonly member?: string | undefined;
   /** The operator or process that forces the release. */
@@ -116,7 +137,10 @@ export interface ForceCommand {
 
 /** What {@link LockAdmin.force} has removed. */
 export interface ForceReply {
-  /** The holders that lost the lock. `told` is true if the member's inbox was open when the store sent the notice. */
+  /**
+   * The holders that lost the lock. For each holder, `told` is true if its client was listening for the store's
+   * messages when the store sent the notice of the forced release.
+   */
   readonly released: readonly (DescribedHolder & { readonly told: boolean })[];
   /** The waiting members that were removed from the queue. */
   readonly removed: readonly string[];

@@ -4,8 +4,8 @@
  */
 export interface FenceStore {
   /**
-   * Records the token if it's the highest so far for this name, and returns the highest token. The record is
-   * independent of the lock with the same name.
+   * Stores `command.token` if it's the highest fencing token seen so far for `command.key`, and returns the highest
+   * token. Keep this number separately from any lock that has the same key.
    */
   raiseFence?(command: FenceCommand): Promise<number>;
 }

@@ -1,18 +1,24 @@
 import type { Share } from './shares.js';
 
-/** How long a member has to confirm a grant by renewing it, in ms. An unconfirmed grant then expires. */
+/**
+ * How long a waiter has to confirm a lock that the store has passed to it (a grant), in ms. The waiter confirms by
+ * renewing the lock. If it doesn't do so in time, the grant expires.
+ */
 export const GRANT_CONFIRM_MS = 3_000;
 
 /** The lease of a grant until it's confirmed, in ms. */
 export const GRANT_LEASE_MS = 8_000;
 
 /**
- * The longest pause between two polls of a waiting member, in ms. A store deletes a queue that no member has polled for
- * five times as long.
+ * The longest pause between two polls of the store by a client that waits for a lock, in ms. If no waiter has polled
+ * for five times this long, the store deletes the key's queue.
  */
 export const POLL_CAP_MS = 1_500;
 
-/** The message that tells a client that one of its waiting members has become the owner of a key. */
+/**
+ * The message with which a store tells a client that its turn has come: the client's queued request, whose ID is
+ * `member`, now owns the lock on `key`.
+ */
 export interface Grant {
   readonly key: string;
   readonly member: string;
@@ -21,47 +27,67 @@ export interface Grant {
   readonly share?: Share | undefined;
 }
 
-/** The message that tells a client that one of its members was removed from a lock or a queue by force. */
+/**
+ * The message with which a store tells a client that a forced release has removed one of the client's holders from a
+ * lock, or one of its waiters from a queue.
+ */
 export interface ForcedNotice {
   readonly key: string;
   readonly member: string;
   /** The operator or process that forced the release. */
   readonly by: string;
-  /** True if the member was removed from the queue. Otherwise it held the lock, perhaps without knowing it yet. */
+  /**
+   * True if the forced release removed a waiter from the queue. False if it removed a holder. That holder may have only
+   * just been given the lock, and not know it yet.
+   */
   readonly wasQueued: boolean;
 }
 
-/** The callbacks through which an inbox delivers messages to its client. The client implements them. */
+/**
+ * The callbacks that a store calls to notify a client, for example that a waiter now has the lock. The client
+ * implements them, and passes them to `LockStore.grants`.
+ */
 export interface GrantListener {
-  /** Call this when a member of the client has become the owner of a key. */
+  /** Your store calls this when it has passed a lock to one of this client's queued waiters. */
   granted(grant: Grant): void;
-  /** Call this when a key that the member waits for may be free, so that it retries. Only for inboxes with `wakes`. */
+  /**
+   * Your store calls this when a key may have become free, so that the waiter with the ID `hint.member` tries again.
+   * It's only for stores that set `GrantInbox.wakes`, which wake waiters instead of passing the lock to them.
+   */
   freed?(hint: Pick<Grant, 'key' | 'member'>): void;
   /**
-   * Call this when a member of the client was removed from a lock or a queue by force. The same notice may be delivered
-   * more than once.
+   * Your store calls this when a forced release has removed one of this client's holders or waiters. The store may
+   * deliver the same notice more than once.
    */
   forced?(notice: ForcedNotice): void;
-  /** Call this each time the inbox opens or reopens. Messages from before may have been lost. */
+  /**
+   * Your store calls this each time its channel for notifying this client (the inbox) opens or reopens. The call tells
+   * the client that earlier messages may have been lost.
+   */
   opened(): void;
-  /** Call this if the inbox can't be opened. No grants will be delivered, so waiting members fall back to polling. */
+  /**
+   * Your store calls this if it can't open its channel for notifying this client (the inbox). The client's waiters then
+   * can't be told of their turn, so they poll the store instead.
+   */
   refused(): void;
 }
 
 /** Delivers grants to the members of a client. */
 export interface GrantInbox {
   /**
-   * False once the inbox is known to be unavailable. The client's members then poll instead of queuing in the store.
+   * Whether the store can notify this client through this channel (the inbox). Set it to false once the inbox is known
+   * to be unavailable. The client's waiters then poll the store instead of queuing in it.
    */
   readonly usable: boolean;
   /**
-   * True if the inbox delivers no grants, and only tells members when to retry. The store then records the members that
-   * acquire with `queue`, but gives them no place in a queue. They still poll as well. Absent means false.
+   * Set this to true if your store never passes a lock to a waiter, and only tells waiters when to try again, through
+   * `GrantListener.freed`. The store then remembers the waiters that call `acquire` with `queue`, but keeps no order
+   * among them. The waiters also keep polling. Absent means false.
    */
   readonly wakes?: boolean;
   /**
-   * Changes whenever a connection to the store is replaced. A reply from an earlier generation doesn't prove that
-   * grants are delivered in this one.
+   * A number that your store must change whenever it replaces a connection. If the number has changed since a reply,
+   * the client no longer takes that reply as proof that the store's notifications reach it.
    */
   readonly generation: number;
   /** Opens the inbox, or checks that it's still open. */

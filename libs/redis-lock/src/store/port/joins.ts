@@ -6,17 +6,24 @@ import type { RenewReply } from './locks.js';
  */
 export interface JoinStore {
   /**
-   * Makes `member` an additional owner of the lock that is held under this token. The member gets its own lease and the
-   * same token. Joining confirms an unconfirmed grant, and joining again extends the lease. The lock is free once its
-   * last owner has left. Returns `gone` if the lock isn't held under this token.
+   * Adds another owner, with the ID `command.member`, to the lock that is held under the fencing token `command.token`.
+   * Replies `gone` if the lock isn't held under that token.
+   * - The new owner gets its own lease (expiry time) and the same token.
+   * - If the same owner joins again, its lease is extended.
+   * - If the lock was passed to a waiter that hasn't confirmed it yet, joining confirms it.
+   * - The lock is free once its last owner has released it.
    */
   join?(command: JoinCommand): Promise<RenewReply>;
 
   /**
-   * Ends this member's hold, and keeps the key locked until another member joins. Returns false, and changes nothing,
-   * if this member doesn't own the lock, or if another has joined after it, even one that has left since.
+   * Ends the hold of the owner `command.member`, but keeps the key locked so that another process can `join` the lock.
+   * The key stays locked until a process joins, or for `command.keepMs`.
    *
-   * `renew` can run beside it, so a store with optimistic writes must retry a conflict in both.
+   * Returns false, and changes nothing, if `member` doesn't own the lock. It does the same if another owner has joined
+   * after `member`, even if that owner has left since.
+   *
+   * `handOff` and `renew` can run at the same time. If your store uses optimistic writes, both methods must retry after
+   * a conflict.
    */
   handOff?(command: HandOffCommand): Promise<boolean>;
 }

@@ -7,31 +7,38 @@ export interface ShareStore {
   holders?(key: string): Promise<Holders>;
 
   /**
-   * Reduces a holder's share to one permit, and grants the freed permits to the queue. Calling it again has no effect.
-   * The holder can still be renewed and released under its new or its old share. Returns false if the member isn't a
-   * holder.
+   * Reduces a holder's permits to one, and passes the freed permits to the waiters in the queue. That's how a write
+   * lock is downgraded to a read lock. Returns false if `command.member` isn't a holder. Calling it again has no
+   * effect.
+   *
+   * Afterwards, the store must accept `renew` and `release` for this holder with either the old or the new number of
+   * permits in `share`.
    */
   reduce?(command: ReduceCommand): Promise<boolean>;
 }
 
 /**
- * A member's part of a semaphore or read/write lock. Members hold the lock together as long as there are permits left,
- * so a member that takes all permits holds it alone. No member overtakes a waiting one, however many permits that one
- * wants. A plain lock and shares can't use the same key at the same time: the store refuses whichever comes second.
+ * One holder's part of a semaphore or a read/write lock: a number of permits out of a total.
+ * - Several holders can have the lock together while there are permits left. A holder that takes all permits has the
+ *   lock alone.
+ * - A request never overtakes an earlier waiter, however many permits that waiter wants.
+ * - A key can't be used for a plain lock and for permits at the same time. The store refuses the request that comes
+ *   second.
  */
 export interface Share {
   /** How many permits the member takes. */
   readonly permits: number;
   /**
-   * The total number of permits, as this member specifies it. The member gets its share if its own permits and those of
-   * all holders fit within this number.
+   * The total number of permits of the semaphore or read/write lock, as this request specifies it. The request succeeds
+   * if its own permits plus the permits of all current holders don't exceed this number.
    */
   readonly limit: number;
 }
 
 /**
- * How many numbers after the token of a share are reserved for its holder. That's more than for a plain lock, because
- * acquiring a share costs the store more.
+ * For a semaphore or a read/write lock: how many numbers a store must leave unused after each fencing token that it
+ * issues. The client that got the token uses these numbers as tokens for other callers in its own process. More numbers
+ * are reserved than for a plain lock, because acquiring permits costs the store more.
  */
 export const RESERVED_SHARE_TOKENS = 64;
 
@@ -58,7 +65,7 @@ export interface ShareHolder {
   readonly holder: string;
   readonly token: number;
   readonly permits: number;
-  /** When the member acquired its share, in ms since the epoch by the store's clock. */
+  /** When this holder acquired its permits, in ms since the epoch by the store's clock. */
   readonly heldSince: number;
   readonly remainingMs: number;
 }

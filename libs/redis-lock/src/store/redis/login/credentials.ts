@@ -14,14 +14,17 @@ export interface RedisCredentials {
   /** The password or token. */
   readonly password: string;
   /**
-   * When the password expires, as a date or in ms since 1970. Open connections fetch new credentials after a third of
-   * the remaining time.
-   * @default unknown: they fetch them once a minute
+   * When the password expires, as a date or in ms since 1970. An open connection asks for new credentials once a third
+   * of the time until then has passed.
+   * @default the expiry is unknown, and open connections ask for new credentials once a minute
    */
   readonly expiresAt?: Date | number | undefined;
 }
 
-/** Returns the current credentials. `node` is the server's index in `nodes`, and 0 with `connection`. */
+/**
+ * A function that returns the current credentials for a Redis server. With Redlock, `server.node` is that server's
+ * index in the option `nodes`. With the option `connection`, it's always 0.
+ */
 export type RedisCredentialsProvider = (server: {
   readonly node: number;
 }) => RedisCredentials | PromiseLike<RedisCredentials>;
