@@ -4,13 +4,13 @@ import { assertKnownOptions, throwInvalidOption } from '../shared/invalid-option
 /** Options of `openTelemetry`. */
 export interface OpenTelemetryOptions {
   /**
-   * The attribute `client` of all metrics and spans.
+   * The value of the attribute `client` on all metrics and spans, which tells several lock clients apart.
    * @default the name from `RedisLockModule.forRoot({ name })`, or `default`
    */
   readonly client?: string;
   /**
-   * Whether spans have the key as an attribute. Keys often contain the ID of a user, so check who can read your traces.
-   * Metrics never have it.
+   * Whether spans have the lock's key as an attribute. Keys often contain the ID of a user, so check who can read your
+   * traces. Metrics never include the key.
    * @default false
    */
   readonly key?: boolean;

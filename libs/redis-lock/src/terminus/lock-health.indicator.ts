@@ -11,13 +11,16 @@ import { ResultCache } from './result-cache.js';
 /** Options of {@link LockHealthIndicator.isHealthy}. */
 export interface LockHealthCheckOptions extends HealthOptions {
   /**
-   * The instance to check: the name from `RedisLockModule.forRoot({ name })`.
-   * @default the instance without a name
+   * Which lock module to check, if your app has several: the name from `RedisLockModule.forRoot({ name })`.
+   * @default the lock module without a name
    */
   instance?: string;
 }
 
-/** What the indicator reports, besides the status. It contains no key, no address and no password. */
+/**
+ * The details that `LockHealthIndicator` adds to a health check's response, besides the status. They contain no lock
+ * key, address or password.
+ */
 export type LockHealthDetails = {
   /** How long Redis took to reply, in ms. Absent if it didn't. */
   readonly roundTripMs?: number;
@@ -51,10 +54,12 @@ export class LockHealthIndicator {
   }
 
   /**
-   * Checks the locks. Callers within a second share one result. The status is `degraded` if locks work but something is
-   * wrong; before terminus 12.2, which introduced it, that's `up` with `problems`.
+   * Checks whether the application can acquire locks. Calls within one second share one result.
+   *
+   * If locks work but something is wrong, the status is `degraded`. Versions of terminus before 12.2 don't have that
+   * status, so they report `up`, with a list of `problems`.
    * @param key the name of the check in the response.
-   * @throws LockArgumentError for an invalid option, or if there is no such instance.
+   * @throws LockArgumentError for an invalid option, or if no lock module has the name in `instance`.
    */
   async isHealthy<Key extends string = 'locks'>(
     key: Key = 'locks' as Key,

@@ -5,12 +5,16 @@ import { watchFields, watchLoadedOrms, watchOrm } from './orms/watch-orms.js';
 import { isDataSource, watchDataSource, watchLoadedTypeorm } from './typeorm/watch-data-source.js';
 
 /**
- * Makes the library follow the transactions of a client that it doesn't find by itself, such as Prisma's in ES modules
- * or any in a bundle, if no provider has it at startup. Call it where you create the client, before its first transaction.
- * @param client of TypeORM, Prisma, Drizzle, Kysely, Knex, Sequelize, MikroORM or MongoDB, or a connection of Mongoose.
- * It stands for all clients of its class, except with TypeORM and Prisma 8. For the others, you can also pass the class.
- * @returns the same object. Calling it again has no effect.
- * @throws LockArgumentError for anything else.
+ * Registers your ORM's client, so that the library can follow its transactions and keep locks until their commit. Call
+ * it where you create the client, before the client's first transaction.
+ *
+ * The library usually finds the client by itself. You need this function if you bundle your app or load Prisma as an ES
+ * module, for example, and no Nest provider has the client at startup.
+ * @param client a client of TypeORM, Prisma, Drizzle, Kysely, Knex, Sequelize, MikroORM or MongoDB, or a Mongoose
+ * connection. With TypeORM and Prisma 8, register each client. With the others, one call covers all clients of the same
+ * class, and you can also pass the class.
+ * @returns `client`. Calling the function again with the same client has no effect.
+ * @throws LockArgumentError if `client` isn't one of those clients.
  * @example
  * ```ts
  * export const prisma = watchTransactions(new PrismaClient({ adapter }));

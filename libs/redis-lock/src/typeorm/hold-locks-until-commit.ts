@@ -2,10 +2,11 @@ import type { DataSource } from 'typeorm';
 import { holdLocksUntilCommit as holdLocksOf } from '../transactions/hold-locks-until-commit.js';
 
 /**
- * Makes every transaction of a data source hold all locks that are acquired inside it until it commits or rolls back.
- * By default, it keeps only the locks that guard its statements. With this, it also keeps a lock under which no
- * statement ran, or that has `watchTransactions: false`, and a rollback also drops the record of idempotent work or a
- * task that wrote nothing.
+ * Makes every transaction of a TypeORM data source keep all locks that are acquired inside it until it commits or rolls
+ * back. Without this function, a transaction keeps only the locks under which it ran a statement. With it:
+ * - A transaction also keeps a lock under which no statement ran, and a lock with `watchTransactions: false`.
+ * - After a rollback, an idempotent call or a scheduled task inside the transaction isn't recorded as done, even if it
+ *   wrote nothing to the database.
  * @returns the same data source. Calling it again has no effect.
  * @throws LockArgumentError for anything but a data source.
  */

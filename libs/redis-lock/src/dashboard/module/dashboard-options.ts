@@ -7,8 +7,9 @@ export interface LockDashboardOptions {
   /** The page's path, as in `@Controller(path)`, such as `locks`. A global prefix and versioning apply to it too. */
   path: string;
   /**
-   * Who may see the page, as in `@UseGuards(...guards)`. Required unless `insecure` is true, because lock keys reveal
-   * details of your business. Browsers send cookies and basic authentication, but no bearer token.
+   * The guards that decide who may see the dashboard, as in `@UseGuards(...guards)`. They're required unless `insecure`
+   * is true, because lock keys reveal details of your business. Use guards that check a cookie or basic authentication,
+   * because a browser sends no bearer token.
    */
   guards?: (Type<CanActivate> | CanActivate)[];
   /**
@@ -29,19 +30,21 @@ export interface LockDashboardOptions {
    */
   actions?: boolean;
   /**
-   * Whether the page may run, pause and resume scheduled tasks. It's independent of `actions`.
+   * Whether users of the dashboard may run, pause and resume scheduled tasks. This doesn't depend on the option
+   * `actions`, which lets them force-release locks.
    * @default false
    */
   taskActions?: boolean;
   /**
-   * Names the user behind an action, for the lock holder's logs and the task's record. It receives the Express or
-   * Fastify request.
+   * A function that returns the name of the user who performs an action in the dashboard. It receives the Express or
+   * Fastify request. The name appears in the log of a holder whose lock is force-released, and in a task's history.
    * @default the host and process that serve the page
    */
   by?: (request: never) => string;
   /**
-   * The instance whose locks the page shows: the name from `RedisLockModule.forRoot({ name })`.
-   * @default the instance without a name
+   * Which lock module's locks the dashboard shows, if your app has several: the name from
+   * `RedisLockModule.forRoot({ name })`.
+   * @default the lock module without a name
    */
   instance?: string;
   /**

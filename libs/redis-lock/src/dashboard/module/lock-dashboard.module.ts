@@ -7,8 +7,9 @@ import { DASHBOARD_OPTIONS, LockDashboard } from './lock-dashboard.js';
 const CONTROLLER = Symbol('LockDashboardModule: controller');
 
 /**
- * Adds a page that shows the holders, waiters and hot keys of all processes. Import it in every process, even one
- * without HTTP, so that each reports its lock activity. Nothing is sent while no page is open.
+ * Adds a web page that shows who holds and who waits for locks, and the most contended keys, across all processes.
+ * Import the module in every process, even in a process without HTTP, so that each process reports its lock activity.
+ * Processes report nothing while nobody has the page open.
  * @example
  * ```ts
  * LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard] }) // read-only
@@ -24,7 +25,10 @@ export class LockDashboardModule implements NestModule {
     @Inject(CONTROLLER) private readonly controller: Type,
   ) {}
 
-  /** @throws LockArgumentError for invalid options, and if there are no `guards` and `insecure` isn't true. */
+  /**
+   * Registers the dashboard at `options.path`, protected by `options.guards`.
+   * @throws LockArgumentError for invalid options, and if there are no `guards` and `insecure` isn't true.
+   */
   static forRoot(options: LockDashboardOptions): DynamicModule {
     checkDashboardOptions(options);
     const controller = createController(options);

@@ -15,19 +15,21 @@ export interface FencedHandlerOptions extends FenceOptions {
    */
   required?: boolean;
   /**
-   * Which instance remembers the tokens: the name from `RedisLockModule.forRoot({ name })`.
-   * @default the instance without a name
+   * Which lock module remembers the fencing tokens, if your app has several: the name from
+   * `RedisLockModule.forRoot({ name })`.
+   * @default the lock module without a name
    */
   instance?: string;
 }
 
 /**
- * Checks the fencing token in a request's `X-Fencing-Token` header. The response is a 409 if a request with a larger
- * token has already been accepted for the same key. The key comes from the request, as with `@LockedHandler`, and all
- * nodes of this service share the highest token.
+ * Rejects HTTP requests from a former holder of a lock. The sender puts its fencing token, a number that is larger for
+ * each new holder, in the `X-Fencing-Token` header. If a request with a larger token has already been accepted for the
+ * same key, on any node of this service, the response is a 409. The key is built from the request, as with
+ * `@LockedHandler`.
  *
- * The check runs only before the handler: a request that is already running continues when a later one arrives. So
- * compare the token where you write as well.
+ * The check runs only before the handler, so a request that is already running continues when a request with a larger
+ * token arrives. To stop that request too, also compare the token where you write.
  *
  * >```ts
  * >@Put(':id')

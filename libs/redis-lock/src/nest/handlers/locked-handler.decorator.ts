@@ -10,26 +10,25 @@ import { addMethodLock } from '../locked/method-lock-registry.js';
 export type LockedHandlerOptions = Omit<LockedOptions, 'onBusy' | 'returns' | 'when' | 'coalesce'>;
 
 /**
- * Runs a handler under a lock whose key comes from the request, before any pipe runs. The key can use these parts:
+ * Runs a handler under a lock whose key is built from the request, before any pipe runs. The key can use these parts:
  * - HTTP: `user`, `params`, `query`, `body`, `headers`
  * - microservice: `data`, `context`
  * - WebSocket gateway: `data`, `client`
  * - GraphQL: `args`, `parent`, `context`, `user` (which is `context.req.user`)
  *
- * Raw values aren't canonical: `/9` and `/09` are the same voucher. If the handler takes the value as a number, `/09`
- * gets a 400. Otherwise write `<params.id:int>` or `<params.id:uuid>`, or prefer `@Locked`, which sees the values after
- * the pipes.
+ * **The key sees raw values**, so `/9` and `/09` could lock the same voucher under two keys. If the handler takes the
+ * value as a number, the library prevents that by responding to `/09` with a 400. Otherwise, write `<params.id:int>` or
+ * `<params.id:uuid>`, or use `@Locked`, which sees the values after the pipes.
  *
- * `request.user` and the session are loaded before the lock, so a request that has waited sees old data. Take only the
- * ID from `request.user`, and read the row under the lock. Reload and save a session there too.
+ * **`request.user` and the session are loaded before the lock**, so they can be outdated after a wait. Take only the ID
+ * from `request.user`, and read the user's row in the handler. Reload and save a session in the handler too.
  *
- * The lock is held until the handler has finished, including its Observable. If HTTP responds with a stream, or GraphQL
- * with a subscription, it's held until that has ended. A client that disconnects while its request waits leaves the
- * queue, except in GraphQL and microservices, which don't report it.
+ * The lock is held until the handler, and any Observable, HTTP stream or GraphQL subscription that it returns, has
+ * ended. If a client disconnects, its request stops waiting for the lock, except in GraphQL and microservices.
  *
- * This is an interceptor, so it's refused where Nest doesn't run interceptors: services, cron jobs, events, queues, and
- * GraphQL fields (`@ResolveField`, unless `fieldResolverEnhancers` enables them). Use `@Locked` there. A direct call of
- * a route's method, from a unit test or from another route, runs without the lock.
+ * This decorator is an interceptor. It causes an error where Nest runs no interceptors, so use `@Locked` there: on
+ * services, cron jobs, event listeners, queue processors, and `@ResolveField` without `fieldResolverEnhancers`. If you
+ * call a route's method directly, as from a unit test or another route, it runs without the lock.
  *
  * >```ts
  * >@Post(':voucherId')
@@ -37,9 +36,10 @@ export type LockedHandlerOptions = Omit<LockedOptions, 'onBusy' | 'returns' | 'w
  * >buy(@Param('voucherId', ParseIntPipe) voucherId: number) { … }
  * >```
  *
- * @param key a template, or several to lock several keys together.
+ * @param key a key template, or an array of templates to lock several keys together.
  * @throws LockArgumentError when the class is defined, if the template or an option is invalid. A request with invalid
- * values gets a 400. If a handler of this kind doesn't have a part that the key uses, every call throws.
+ * values gets a 400. If the key uses a part that this kind of handler doesn't have, such as `body` in a microservice,
+ * every call throws.
  */
 export function LockedHandler(key: string | readonly string[], options: LockedHandlerOptions = {}): MethodDecorator {
   return (target, name, descriptor) => {

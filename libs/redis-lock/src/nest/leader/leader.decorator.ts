@@ -24,10 +24,15 @@ export interface Candidacy {
 const LEADER = 'nestjs-redis-lock:leader';
 
 /**
- * Makes a singleton provider a candidate in a leader election, from the end of the application's bootstrap hooks (or 10 s
- * into them) until its shutdown. The node that wins calls the provider's `onElected`, and its optional `onRevoked` when the term ends. To resign, or to
- * compute the key at runtime, use `locks.elect`. Stop your work in `onElected`, as below: a term can end while that hook
- * is still starting it, and `onRevoked` then runs too early.
+ * Elects one node of your app as the leader, for work that only one node may do. Put the decorator on a singleton
+ * provider. On the node that wins, the library calls the provider's `onElected`. When that node stops being the leader,
+ * the library calls the optional `onRevoked`.
+ *
+ * The provider takes part in the election until the app shuts down. It starts once the app's bootstrap hooks have
+ * finished, or have run for 10 s. To resign, or to compute the key at runtime, use `locks.elect` instead.
+ *
+ * Stop your work inside `onElected`, as below, and not in `onRevoked`. The leadership can end while `onElected` is
+ * still starting the work, and `onRevoked` then runs too early to stop it.
  *
  * >```ts
  * >@Injectable()

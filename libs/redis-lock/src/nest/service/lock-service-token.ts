@@ -7,8 +7,8 @@ import { LockService } from './lock.service.js';
 export type LockServiceToken = typeof LockService | string;
 
 /**
- * Returns the injection token of an instance, for `inject`, `module.get` and `overrideProvider`.
- * @param name the name from `RedisLockModule.forRoot({ name })`. Without one, the token is the class `LockService`.
+ * Returns the injection token of a `LockService`, for `inject`, `module.get` and `overrideProvider`.
+ * @param name the name from `RedisLockModule.forRoot({ name })`. Without a name, the token is the class `LockService`.
  * @throws LockArgumentError if the name is empty, or isn't a string.
  */
 export function getLockServiceToken(name?: string): LockServiceToken {
@@ -18,9 +18,9 @@ export function getLockServiceToken(name?: string): LockServiceToken {
 }
 
 /**
- * Injects the lock service of an instance.
- * @param name the name from `RedisLockModule.forRoot({ name })`. Without one, you can also inject `LockService` by its
- * class.
+ * Injects the `LockService` of a named lock module, for an app that imports `RedisLockModule` more than once.
+ * @param name the name from `RedisLockModule.forRoot({ name })`. For the module without a name, you can also inject
+ * `LockService` by its class.
  * @throws LockArgumentError if the name is empty, or isn't a string.
  * @example
  * ```ts

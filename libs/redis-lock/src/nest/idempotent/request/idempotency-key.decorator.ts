@@ -17,12 +17,15 @@ const keyParameter = createParamDecorator((_data: unknown, context: ExecutionCon
 });
 
 /**
- * Gives an HTTP handler the request's `Idempotency-Key`, as `@IdempotentHandler` reads it. Build your payment
- * provider's key from this rather than from the header, which a retry may spell differently: `k1`, `"k1"` or `k1, k1`.
+ * A parameter decorator that gives an HTTP handler the request's `Idempotency-Key`, normalised as `@IdempotentHandler`
+ * reads it. If you send an idempotency key to a payment provider, build it from this value. Don't use the raw header,
+ * which a retry may spell differently: `k1`, `"k1"` or `k1, k1`.
  *
- * The value is `undefined` if the request has no such header, as is possible with `required: false` or without
- * `@IdempotentHandler`. Then give the parameter a default, `key: string = randomUUID()`, or all such requests get the
- * same provider's key. A header with several keys, or with a blank or too long one, gets a 400.
+ * The value is `undefined` if the request has no such header, which can happen with `required: false` or without
+ * `@IdempotentHandler`. In those cases, give the parameter a default, as in `key: string = randomUUID()`. Otherwise all
+ * requests without the header send the same key to your provider.
+ *
+ * A request gets a 400 if the header has several different keys, a blank key, or a key that is too long.
  *
  * >```ts
  * >@Post('payments')
@@ -30,7 +33,7 @@ const keyParameter = createParamDecorator((_data: unknown, context: ExecutionCon
  * >pay(@IdempotencyKey() key: string) { … }
  * >```
  *
- * @throws LockArgumentError when the handler is called, if that isn't for an HTTP request.
+ * @throws LockArgumentError when the handler is called for anything but an HTTP request.
  */
 export function IdempotencyKey(): ParameterDecorator {
   return keyParameter();
