@@ -19,31 +19,38 @@ export interface LockClientOptions extends LockClientDefaults {
    */
   connection?: RedisConnectionSource;
   /**
-   * Redlock: an odd number of independent Redis servers, at least 3. None of them may be a Cluster or a replica of
-   * another. A lock is held once a majority has granted it. Stop all processes to switch to Redlock or change this
-   * list, or a lock can have two holders.
+   * The servers for Redlock mode, in which a lock is held once a majority of the servers has granted it. List an odd
+   * number of independent Redis servers, at least 3. No server may be a Cluster, or a replica of another server in the
+   * list.
+   *
+   * Stop all processes of your app before you switch to Redlock or change this list. Otherwise a lock can have two
+   * holders.
    */
   nodes?: RedisConnectionSource[];
   /**
-   * Returns the current password or token for `connection` or `nodes`. It's called for each new connection, and again
-   * before the credentials of an open one expire.
+   * A function that returns the current password or token for the Redis in `connection` or `nodes`. The library calls
+   * the function for each new connection, and again before the credentials of an open connection expire.
    * @default the password of the connection
    */
   credentials?: RedisCredentialsProvider;
   /**
-   * `'memory'` for locks within this process, which logs a warning if `NODE_ENV` is `production`; or your own
-   * {@link LockStore}, which isn't closed with the client.
+   * Where to keep the locks instead of Redis:
+   * - `'memory'` keeps them in this process, so they don't exclude other processes. It logs a warning if `NODE_ENV` is
+   *   `production`.
+   * - Your own {@link LockStore} keeps them wherever you like. Closing the client doesn't close your store.
    */
   store?: 'memory' | LockStore;
   /**
-   * Receives the warnings.
-   * @default Node's process warnings; in Nest, a `Logger` with the context `RedisLock`
+   * The logger that receives the library's warnings.
+   * @default in Nest, a `Logger` with the context `RedisLock`; without Nest, Node's process warnings
    */
   logger?: LockLogger;
   /**
-   * Turns warnings off, or into errors, by code: `{ SLOW_WAIT: 'off', DURATION_TOO_SHORT: 'throw' }`. `'throw'` is short for
-   * `{ misuse: 'throw' }`: every mistake in your code or configuration fails the startup or the call with a
-   * LockWarningError. Warnings about the state of Redis never throw.
+   * Turns the library's warnings off, or turns them into errors. Pass an action for each warning code, as in
+   * `{ SLOW_WAIT: 'off', DURATION_TOO_SHORT: 'throw' }`.
+   *
+   * With `'throw'`, which is short for `{ misuse: 'throw' }`, every warning about a mistake in your code or
+   * configuration fails the startup or the call with a LockWarningError. Warnings about the state of Redis never throw.
    * @default 'warn'
    */
   warnings?: 'warn' | 'throw' | LockWarningActions;

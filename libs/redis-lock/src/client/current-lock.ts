@@ -4,9 +4,10 @@ import { LockArgumentError } from '../shared/lock.errors.js';
 import { findScope } from '../engine/holding/scope-context.js';
 
 /**
- * Returns the lock that the calling code runs under. Without a key, that's the innermost lock, with all the keys that
- * were acquired together. With a key, it's the nearest lock on that key alone.
- * @throws LockArgumentError outside such a lock.
+ * Returns the handle of the lock that the calling code runs under, such as the lock of a `@Locked` method.
+ * - Without `key`, you get the innermost lock. If several keys were acquired together, the handle covers all of them.
+ * - With `key`, you get the nearest enclosing lock on that key, and the handle covers only that key.
+ * @throws LockArgumentError if the calling code runs under no lock, or under no lock on `key`.
  */
 export function currentLock(key?: string | LockKey): LockHandle {
   const text = key === undefined ? undefined : LockKey.of(key).text;

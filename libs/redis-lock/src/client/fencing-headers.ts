@@ -4,9 +4,10 @@ import { tokenOf, type Fence } from '../shared/fence.js';
 export const FENCING_TOKEN_HEADER = 'x-fencing-token';
 
 /**
- * Returns the `X-Fencing-Token` header, which tells another service the fencing token that a request was sent under.
- * The other service checks it with `@FencedHandler`, or compares it where it writes.
- * @throws LockArgumentError if there's no valid fencing token.
+ * Returns an `X-Fencing-Token` header with the lock's fencing token, a number that is larger for each new holder of the
+ * lock. Add the header to a request to another service, so that the service can reject requests from a former holder.
+ * That service checks the token with `@FencedHandler`, or compares it when it writes.
+ * @throws LockArgumentError if `lock` has no valid fencing token.
  * @example
  * ```ts
  * await fetch(url, { method: 'PUT', headers: { ...fencingHeaders(lock) }, signal: lock.signal });

@@ -1,6 +1,9 @@
 import { LockArgumentError } from './lock.errors.js';
 
-/** Where a fencing token comes from: a lock handle, a leader's term, or the token itself. */
+/**
+ * A fencing token (a number that is larger for each new holder of a lock), or an object that has one, such as a
+ * `LockHandle` or a `Leadership`.
+ */
 export type Fence = number | { readonly fencingToken: number };
 
 /**

@@ -1,21 +1,22 @@
 // The dashboard's page imports this file too, so it imports nothing.
 
 /**
- * What is wrong with a client's locks. The status is `down` if it's one of these:
- * - `unreachable`: Redis can't be reached, or doesn't reply in time
- * - `refusing`: Redis replies but can't keep locks, such as a replica, a server without memory or permissions, or a
- *   master that has lost the replicas for which locks wait by default
- * - `shutdown`: the client is shutting down or closed
+ * The reason for a problem that `health()` reports. With these reasons, the status is `down`:
+ * - `unreachable`: Redis can't be reached, or doesn't reply in time.
+ * - `refusing`: Redis replies, but can't keep locks. For example, the server is a replica, is out of memory, denies
+ *   permission, or has lost the replicas that must confirm locks by default.
+ * - `shutdown`: the client is shutting down or closed.
  *
- * With these, locks still work, but not as well as they should:
- * - `polling`: Redis can't tell waiting callers that it's their turn, so they poll (`backoff`). Known once a caller has
- *   had to wait
- * - `renewal_overdue`: a lease isn't renewed in time, because Redis doesn't reply or the event loop is blocked
- * - `node_away`: some of the servers can't be reached. With Redlock, a majority is left. In a Cluster, the locks of the
- *   missing masters can't be acquired
- * - `replicas_missing`: fewer replicas work than locks with `replicas` wait for, or Redis doesn't let them wait
- * - `partly_refusing`: some commands keep failing, because a permission is missing or Redis is overloaded. Or
- *   idempotent calls are refused, because Redis evicts keys
+ * With these reasons, locks still work, but not as well as they should:
+ * - `polling`: Redis can't notify waiting callers of their turn, so they poll. This shows only once a caller has had to
+ *   wait.
+ * - `renewal_overdue`: a held lock isn't renewed in time, because Redis doesn't reply or the event loop is blocked.
+ * - `node_away`: some Redis servers can't be reached. With Redlock, a majority is still left. In a Cluster, keys on the
+ *   missing masters can't be locked.
+ * - `replicas_missing`: fewer replicas work than the option `replicas` asks for, or Redis doesn't allow waiting for
+ *   replicas.
+ * - `partly_refusing`: some commands keep failing, because a permission is missing or Redis is overloaded. It's also
+ *   reported if idempotent calls fail because Redis evicts keys.
  */
 export type LockProblemReason =
   | 'unreachable'
@@ -43,8 +44,11 @@ export interface LockHealth {
   /** What is wrong. Empty if the status is `up`. */
   readonly problems: readonly LockProblem[];
   /**
-   * `thread` if a blocked event loop keeps its locks, and `main` if the watchdog's thread is off or can't run. That
-   * doesn't affect the status. For the reason, set the option `watchdog: 'thread'`, which logs it.
+   * Whether your locks survive a blocked event loop:
+   * - `thread`: a worker thread renews the locks while the event loop is blocked.
+   * - `main`: that thread is turned off or can't run. To log why it can't run, set the option `watchdog: 'thread'`.
+   *
+   * The value doesn't affect the health status.
    */
   readonly watchdog: 'main' | 'thread';
 }

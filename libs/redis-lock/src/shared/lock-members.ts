@@ -9,7 +9,10 @@ export interface LockMember {
   /** The machine that the member runs on. */
   readonly host: string | undefined;
   readonly pid: number | undefined;
-  /** When the member acquired the lock or began to wait, in ms since the epoch by the store's clock. */
+  /**
+   * When this holder acquired the lock, or when this waiter began to wait. It's in ms since the epoch, by the clock of
+   * the store, such as Redis.
+   */
   readonly since: number;
   readonly mode: LockMode;
 }
@@ -17,17 +20,23 @@ export interface LockMember {
 /** A holder of a lock. */
 export interface LockHolding extends LockMember {
   /**
-   * The fencing token. Later holders have larger ones. If the process has handed the lock over, this is the token of
-   * its first holder.
+   * The holder's fencing token, a number that is larger for each later holder. If the holder's process has passed the
+   * lock directly among its own callers, this is the token of the first of those callers.
    */
   readonly token: number;
   /** How long the lease lasts if it isn't renewed, in ms. */
   readonly remainingMs: number;
-  /** How many permits it has. A plain lock and a reader have 1, and a writer has as many as there can be readers. */
+  /**
+   * How many permits this holder has. The holder of a plain lock has 1, and so does a reader of a read/write lock. A
+   * writer has all permits of the read/write lock, which keeps every reader out.
+   */
   readonly permits: number;
   /** False for a grant that the holder hasn't confirmed yet. */
   readonly confirmed: boolean;
-  /** With Redlock: how many servers list this holder. Without a majority, it doesn't hold the lock. */
+  /**
+   * Only with Redlock: how many of the Redis servers list this holder. The holder really has the lock only if that's a
+   * majority of the servers.
+   */
   readonly nodes?: number;
 }
 

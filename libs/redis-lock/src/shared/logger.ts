@@ -2,7 +2,10 @@
 export interface LockLogger {
   /** Logs one warning. */
   warn(message: string): void;
-  /** Logs one line about a step of a lock, if the client has the option `debug`. */
+  /**
+   * Logs one line about a step in a lock's life, such as its acquisition or release. The library calls it only if you
+   * set the option `debug`.
+   */
   debug?(message: string): void;
 }
 

@@ -5,11 +5,20 @@ export interface TaskStatus {
   readonly name: string;
   /** Its state, and what needs attention. */
   readonly health: TaskHealth;
-  /** Such as `0 2 * * * Europe/Paris` or `every 60000 ms`; undefined if no node has declared a schedule. */
+  /**
+   * The task's schedule as text, such as `0 2 * * * Europe/Paris` or `every 60000 ms`. Undefined if no node has
+   * declared a schedule.
+   */
   readonly schedule: string | undefined;
-  /** Undefined for an interval. A time in the past means that no node has checked the task since then. */
+  /**
+   * When the task is next due, in ms since 1970. A time in the past means that no node has checked the task since then.
+   * Undefined for a task that runs at an interval.
+   */
   readonly nextTick: number | undefined;
-  /** The last 20, the latest first. A run that has no `ms` and isn't `abandoned` is running now. */
+  /**
+   * The task's last 20 runs, the latest first. A run that has no duration (`ms`) and isn't marked `abandoned` is still
+   * running.
+   */
   readonly runs: readonly RecordedRun[];
   /** When the last successful run ended. */
   readonly lastSuccess: number | undefined;
@@ -30,19 +39,31 @@ export interface TaskHealth {
   /** The first of these that applies. */
   readonly state:
     'overdue' | 'failed' | 'missed' | 'overrunning' | 'retrying' | 'paused' | 'stopped' | 'running' | 'ok';
-  /** When a run was due that no node has started or explained. Usually, no node is up. */
+  /**
+   * Set if the task is overdue: a run was due, but no node has started it or recorded why not. The value is when that
+   * run was due, in ms since 1970. The usual cause is that no node is up.
+   */
   readonly overdueSince?: number | undefined;
   /** The first tick that the current run has outlasted. */
   readonly overrunSince?: number | undefined;
   /** Whether a tick has passed since the application stopped or deleted the job. */
   readonly isStopped?: boolean | undefined;
-  /** The last run if it failed, or else the failure of the last tick, until a run for that tick succeeds. */
+  /**
+   * The failed run that needs attention, if there is one. If the task's last run failed, it's that run. Otherwise it's
+   * the failed run for the latest tick (the latest time that the task was due), until a rerun of that tick succeeds.
+   */
   readonly failure?: RecordedRun | undefined;
   /** Set if the last tick was missed, until a run for that tick succeeds. */
   readonly missed?: { readonly tick: number; readonly count: number } | undefined;
-  /** The ticks that are known to have failed or been missed, and aren't done or running. The latest comes first. */
+  /**
+   * The times at which the task was due, but is known to have failed or been missed, in ms since 1970. The latest time
+   * comes first. A time is left out if its rerun has succeeded, or is running now.
+   */
   readonly undoneTicks: readonly number[];
-  /** The one of `undoneTicks` that `failure` or `missed` is about, unless a retry follows. Pass it to `runTask`. */
+  /**
+   * The due time of the failed or missed run that `failure` or `missed` reports, in ms since 1970. To redo that run,
+   * pass the value to `runTask` as `tick`. Undefined if there is nothing to redo, or if an automatic retry will follow.
+   */
   readonly tickToRerun?: number | undefined;
 }
 

@@ -4,14 +4,16 @@ import type { RecordedRun } from './task-status.js';
 import type { LockMode } from './lock-members.js';
 
 /**
- * Passes a client's lock activity to a monitoring system. `openTelemetry` from `nestjs-redis-lock/otel` is one; write
- * your own for another. All methods are called on the hot path, so they must be fast. If one throws, a warning is
- * logged, and the lock isn't affected.
+ * The interface through which a client reports its lock activity to a monitoring system. For OpenTelemetry, use
+ * `openTelemetry()` from `nestjs-redis-lock/otel`. For another system, implement this interface.
+ *
+ * The methods are called on the hot path, so they must be fast. If a method throws, a warning is logged, and the lock
+ * isn't affected.
  */
 export interface LockTelemetry {
   /**
-   * Called when a client starts. Returns the listener for its locks. An error is thrown to the code that creates the
-   * client.
+   * Called when a lock client starts. Return the listener that receives that client's lock events. If `observe` throws,
+   * the code that creates the client gets the error.
    */
   observe(client: ObservedClient): ClientTelemetry;
 }
@@ -28,11 +30,19 @@ export interface ObservedClient {
 
 /** Receives the events of one client's locks. Implement the methods that you need. */
 export interface ClientTelemetry {
-  /** Called at startup for each locked method, and by `guard`, so that the lock's counters can start at 0. */
+  /**
+   * Announces a lock before its first use, so that you can start its counters at 0. It's called at startup for each
+   * method with a lock decorator, and for each call of `locks.guard`.
+   */
   expected?(lock: ExpectedLock): void;
-  /** A caller requests a lock. Return a listener for the outcome, or undefined to ignore this request. */
+  /**
+   * Called when a caller asks for a lock. Return a listener that is told how this request ends, or undefined to ignore
+   * the request.
+   */
   acquiring?(lock: ObservedLock): AcquireTelemetry | undefined;
-  /** A call with `coalesce` has joined the run of another call, so its own work doesn't run. */
+  /**
+   * Called when a call with the option `coalesce` shares the result of another call, instead of running its own work.
+   */
   coalesced?(lock: ObservedLock): void;
   /** A lease was renewed, or the renewal failed with `error` and will be retried. */
   renewed?(lock: ObservedLock, error: unknown): void;
@@ -42,7 +52,10 @@ export interface ClientTelemetry {
   taskProblem?(problem: TaskProblemCount): void;
   /** This node has read or written the record of a task. */
   taskRecorded?(history: TaskHistory): void;
-  /** Some client has removed a task, which this node may never have had. It's back once it's expected or due again. */
+  /**
+   * Called when any client has removed a scheduled task with `removeTask`, even a task that this node never had. If
+   * `expected` or `taskDue` reports the task later, the task exists again.
+   */
   taskRemoved?(task: Pick<TaskRun, 'template'>): void;
   /** The store has replied to a command, or the command has failed. */
   answered?(command: StoreCommand): void;
@@ -52,12 +65,18 @@ export interface ClientTelemetry {
 
 /** A lock that a caller wants or holds. */
 export interface ObservedLock {
-  /** The key. There can be any number of them, so don't use it as a metric attribute. */
+  /**
+   * The lock's full key, such as `order:7`. The number of different keys is unbounded, so use `template` as a metric
+   * attribute instead.
+   */
   readonly key: string;
   /** The key without its values, such as `order:<>`. There are only a few. */
   readonly template: string;
   readonly mode: LockMode;
-  /** Set for a candidate in an election. It stands by for as long as there is a leader, so a long wait is normal. */
+  /**
+   * True if the caller is a candidate in a leader election. A candidate waits for as long as another node is the
+   * leader, so a long wait is normal.
+   */
   readonly isCandidate?: true;
 }
 
@@ -68,26 +87,35 @@ export interface ExpectedLock extends Omit<ObservedLock, 'key'> {
 }
 
 /**
- * Receives the events of one request for a lock. Exactly one of `acquired`, `refused` and `dropped` ends the request.
- * They may be called in the async context of another caller, so take what you need from the caller's context in
- * `acquiring`.
+ * A listener for the events of one request for a lock, which you return from `ClientTelemetry.acquiring`. Each request
+ * ends with exactly one call of `acquired`, `refused` or `dropped`.
+ *
+ * These methods may run in the async context of another caller. If you need something from the caller's context, such
+ * as the active span, read it in `acquiring`.
  */
 export interface AcquireTelemetry {
   /** The caller has to wait, because another caller holds the lock or is ahead in the queue. Called once at most. */
   waiting?(): void;
-  /** The caller has acquired the lock. Return a listener for the hold, or undefined to ignore it. */
+  /**
+   * Called when the caller has acquired the lock. Return a listener for the events while the caller holds the lock, or
+   * undefined to ignore those events.
+   */
   acquired?(how: Acquired): HoldTelemetry | undefined;
   /** The caller doesn't get the lock. */
   refused?(how: Refused): void;
-  /** The caller no longer needs the lock: an idempotent call has found its result, or this was a step for several keys. */
+  /**
+   * Called when the request ends because the caller no longer needs the lock. Either an idempotent call has found its
+   * stored result, or the request was only an intermediate step in locking several keys together.
+   */
   dropped?(): void;
 }
 
 interface Waited {
   readonly waitedMs: number;
   /**
-   * The {@link HoldTelemetry.trace} of the holder that the caller waited for, in this process or another one. Resolves
-   * to undefined if the trace is unknown, and never rejects. Undefined if the caller didn't wait.
+   * A promise of the trace context ({@link HoldTelemetry.trace}) of the holder that this caller waited for. That holder
+   * can be in any process. The promise resolves to undefined if the trace is unknown, and never rejects. If the caller
+   * didn't wait, `behind` itself is undefined.
    */
   readonly behind: Promise<string | undefined> | undefined;
 }
@@ -109,17 +137,24 @@ export interface Acquired extends Waited {
 /** A lock that wasn't acquired. */
 export interface Refused extends Waited {
   readonly error: LockError;
-  /** Whether the caller expects that this can happen, as with `tryAcquire`, `onBusy: 'skip'` and scheduled tasks. */
+  /**
+   * True if not getting the lock is a normal result for this caller, rather than an error. That's the case with
+   * `tryAcquire`, `onBusy: 'skip'` and scheduled tasks, for example.
+   */
   readonly isExpected: boolean;
 }
 
 /** Receives the events of one hold: the time during which a caller has a lock. */
 export interface HoldTelemetry {
-  /** Identifies this hold to callers that wait for it, in other processes too: a W3C `traceparent`. */
+  /**
+   * The W3C `traceparent` of the span in which the caller holds the lock. Callers that wait for this lock, in any
+   * process, receive it as `Acquired.behind`, so that their spans can link to the holder's span.
+   */
   readonly trace?: string | undefined;
   /**
-   * Runs work under the lock, so that what happens inside belongs to this hold. Call `work` exactly once. The work may
-   * come in several parts, as that of an async iterable does.
+   * Wraps the code that runs under the lock, so that you can run it in your own context, such as the holder's span.
+   * Call `work` exactly once, and return its result. `run` can be called several times for one lock, as for each step
+   * of an async iterable.
    */
   run?<T>(work: () => T): T;
   /** Renewals have begun to fail. Nothing is lost yet. */

@@ -2,9 +2,13 @@ import { WARNING_CODES, type LockMisuseCode, type LockWarningCode } from './warn
 import { throwInvalidOption } from './invalid-option.js';
 
 /**
- * What to do about each warning: `'warn'` logs and emits it, `'off'` does neither, and `'throw'` also fails the startup
- * or the call. `misuse` applies to every code that can throw and isn't listed. Some, such as
- * `DUPLICATE_IDEMPOTENT_KEY`, throw unless they are listed.
+ * Maps warning codes to what the library does about each warning:
+ * - `'warn'` logs the warning, and emits it as an event.
+ * - `'off'` neither logs nor emits it.
+ * - `'throw'` does what `'warn'` does, and also fails the startup or the call.
+ *
+ * The key `misuse` sets the action for all unlisted warnings about mistakes in your code or configuration. Some costly
+ * mistakes, such as `DUPLICATE_IDEMPOTENT_KEY`, always throw unless you list their own code.
  */
 export type LockWarningActions = { misuse?: 'warn' | 'throw' } & {
   [Code in LockWarningCode]?: Code extends LockMisuseCode ? 'warn' | 'off' | 'throw' : 'warn' | 'off';

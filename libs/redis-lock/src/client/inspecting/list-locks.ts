@@ -4,7 +4,10 @@ import { toLockDetails, type LockDetails } from './lock-details.js';
 /** One page of the result of `list`. */
 export interface LockPage {
   readonly locks: readonly LockDetails[];
-  /** Pass it to `list` for the next page, which may be empty. Undefined after the last page. Safe in a URL. */
+  /**
+   * The cursor to pass to `list` for the next page, or undefined if this is the last page. The next page may be empty.
+   * The cursor is safe to put in a URL.
+   */
   readonly cursor: string | undefined;
 }
 

@@ -10,29 +10,39 @@ export interface LockDetails {
   /** What kind of lock it is; undefined if the key is free and has no waiters. */
   readonly kind: 'lock' | 'semaphore' | 'readWrite' | undefined;
   /**
-   * Set if the store no longer knows whether the holders are readers or have one permit each. `kind` and their `mode`
-   * then say `semaphore`.
+   * True if the store can't tell whether this key is a semaphore or a read/write lock that only readers hold. In that
+   * case, `kind` and each holder's `mode` say `semaphore`, which may be wrong.
    */
   readonly isKindUnknown?: true;
   /** All holders. Callers of one process that read together are a single holder. */
   readonly holders: readonly LockHolding[];
-  /** The first 100 waiters, in queue order. One waiter can stand for many callers of its process. */
+  /**
+   * The first 100 entries of the lock's queue, in order. Callers in the same process can share an entry, so more
+   * callers may be waiting than there are entries.
+   */
   readonly waiters: readonly LockWaiter[];
   /** The total number of waiters in the queue. */
   readonly waiting: number;
   /**
-   * How many permits a semaphore has, as its latest caller saw it; undefined for other kinds of lock, or if the number
-   * is unknown.
+   * The semaphore's total number of permits, as its latest caller specified it. Undefined for other kinds of lock, or
+   * if the number is unknown.
    */
   readonly permits: number | undefined;
   /**
-   * The remaining `minHold` cooldown, in ms; undefined if there is none, or if the key has holders. With permits, it's
-   * the longest, and others may be free.
+   * How much longer the option `minHold` keeps the key locked after its release, in ms. Undefined if `minHold` isn't
+   * keeping the key locked, or if the key has holders. For a semaphore, it's the longest such time among its permits,
+   * and other permits may be free.
    */
   readonly restMs: number | undefined;
-  /** How many of a semaphore's permits are in their cooldown, also beside holders; absent if none is. */
+  /**
+   * How many permits of a semaphore have been released, but are still unavailable because `minHold` hasn't passed.
+   * Other permits can have holders at the same time. Absent if there are no such permits.
+   */
   readonly restingPermits?: number;
-  /** Whether the holder has handed the lock off, and no process has joined it yet. */
+  /**
+   * True if the key has no holder, but stays locked for another process to join. That happens when the holder has
+   * called `serialize({ keep })` and released the lock, and no process has called `join` yet.
+   */
   readonly handedOff: boolean;
 }
 

@@ -7,7 +7,8 @@ export interface LockStats {
   /** When the client was created, in ms since the epoch. */
   readonly since: number;
   /**
-   * One entry per template, sorted by total wait, longest first. Beyond 500 templates, `(others)` stands for the rest.
+   * The statistics for each key template, such as `order:<>`. The template with the longest total wait comes first. If
+   * there are more than 500 templates, the rest are combined in one entry named `(others)`.
    */
   readonly templates: readonly TemplateStats[];
   /** The 20 keys that callers have waited for most. */
@@ -33,7 +34,10 @@ export interface TemplateStats {
   /** How many callers were rejected at once. */
   readonly busy: number;
   readonly lost: number;
-  /** How long callers waited until they had the lock or gave up, in ms. Each value is up to 10 % too high. */
+  /**
+   * The median, 99th percentile and maximum of how long callers waited until they got the lock or gave up, in ms. The
+   * values are approximate, and can be up to 10% too high.
+   */
   readonly waitMs: { readonly p50: number; readonly p99: number; readonly max: number };
 }
 

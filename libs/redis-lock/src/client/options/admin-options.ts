@@ -4,7 +4,8 @@ import { throwInvalidOption, assertKnownOptions, type Subject } from '../../shar
 /** Options for listing locks. */
 export interface ListOptions {
   /**
-   * What the key must look like: `*` stands for any text, `?` for one character. At most 2,048 characters.
+   * A pattern that the keys must match, such as `order:*`. `*` stands for any text, and `?` for one character. The
+   * pattern can have up to 2,048 characters.
    * @default '*'
    */
   match?: string;
@@ -19,7 +20,10 @@ export interface ListOptions {
 
 /** Options of `forceRelease`. */
 export interface ForceReleaseOptions {
-  /** Removes only this holder or waiting member, as `inspect` names it. By default, all holders lose the lock. */
+  /**
+   * The ID of a single holder or waiter to remove, as `inspect` reports it in `member`. By default, all holders lose
+   * the lock.
+   */
   member?: string;
   /**
    * The operator's name, for logs and errors.

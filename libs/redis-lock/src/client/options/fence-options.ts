@@ -4,8 +4,8 @@ import { assertKnownOptions, type Subject } from '../../shared/invalid-option.js
 /** Options for remembering fencing tokens. */
 export interface FenceOptions {
   /**
-   * How long to remember the highest fencing token of a key after it was seen. Make it longer than any sender can be
-   * paused.
+   * How long to remember a key's highest fencing token after it was last seen. Once the token is forgotten, a late
+   * request from a former lock holder is accepted. So choose a time longer than any sender can be paused.
    * @default '14d'
    */
   keep?: Duration;

@@ -8,16 +8,22 @@ import { throwInvalidOption, assertOptionsObject, type Subject } from '../../sha
 /** Options of an idempotent call: those of its lock, and how its result is stored. */
 export interface IdempotentOptions extends AccessOptions {
   /**
-   * How long the result stays stored. Make it longer than the other side keeps retrying, and than a period that
-   * the key names: a local day can have 25 hours. At most 100 years.
-   * Write its unit: a number that looks like seconds, such as 3600, is refused.
+   * How long the result stays stored, up to 100 years. After that, a call with the same key runs the work again.
+   * - Choose a time longer than your callers keep retrying.
+   * - If the key names a period, such as a date, choose a time longer than that period. A local day can have 25 hours.
+   * - Write the unit, as in `'1h'`. A number that looks like seconds, such as 3600, causes an error.
    * @default '24h'
    */
   keep?: Duration;
   /**
-   * The largest result that is stored, in bytes of JSON or of an HTTP response's body; at most 16 MiB. The call that
-   * did the work still returns a larger one, and logs a warning. Later calls don't run and get LockAnswerNotKeptError.
-   * Until `keep` has passed, a result can take up this much memory in Redis, and a response twice as much.
+   * The size of the largest result that is stored, up to 16 MiB. It counts the bytes of the result's JSON, or of an
+   * HTTP response's body.
+   *
+   * If a result is larger, the call that did the work still returns it, and logs a warning. Later calls with that key
+   * don't run the work, and throw LockAnswerNotKeptError.
+   *
+   * Until `keep` has passed, each stored result can take up this much memory in Redis, and each HTTP response twice as
+   * much.
    * @default 65,536
    */
   maxBytes?: number;

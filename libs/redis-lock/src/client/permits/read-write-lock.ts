@@ -8,16 +8,18 @@ export interface ReadWriteState {
   readonly readers: readonly ShareHolder[];
   readonly writer: ShareHolder | undefined;
   /**
-   * How many entries are queued in Redis. Each fair caller has its own; otherwise, a process has one for all its
-   * readers and one for all its writers.
+   * How many entries are in the lock's queue in Redis, which can be fewer than the waiting callers. A caller with
+   * `fair: true` has its own entry. The other callers of a process share one entry for all readers, and one for all
+   * writers.
    */
   readonly queued: number;
 }
 
 /**
- * Readers share the lock, a writer has it alone. Callers are served in order of arrival, so new readers queue behind a
- * waiting writer. Each caller has its own lease. Inside the write lock you can also take the read lock, but a reader
- * can't become a writer.
+ * A lock that many readers can hold together, or one writer alone. Callers are served in order of arrival, so new
+ * readers queue behind a waiting writer. Each caller's hold has its own expiry time (lease).
+ *
+ * A writer can also take the read lock, but a reader can't become a writer.
  */
 export class ReadWriteLock {
   /** The lock for readers, which share it. */

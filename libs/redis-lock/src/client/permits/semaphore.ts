@@ -17,16 +17,19 @@ export interface SemaphoreState {
   readonly available: number;
   readonly holders: readonly ShareHolder[];
   /**
-   * How many entries are queued in Redis. Each fair caller has its own; otherwise, a process has one for all callers
-   * that want the same number of permits.
+   * How many entries are in the semaphore's queue in Redis, which can be fewer than the waiting callers. A caller with
+   * `fair: true` has its own entry. The other callers of a process share one entry if they want the same number of
+   * permits.
    */
   readonly queued: number;
 }
 
 /**
- * Limits how many callers run at the same time, across all nodes. Callers are served in order of arrival, so no caller
- * overtakes one that waits for many permits. Each caller has its own lease: if a process dies, its permits, and only
- * those, become free when its leases end. For a limit *per second*, use a rate limiter such as `@nestjs/throttler`.
+ * Limits how many callers run at the same time, across all nodes. For a limit *per second*, use a rate limiter such as
+ * `@nestjs/throttler` instead.
+ *
+ * Callers are served in order of arrival, even if the first in the queue waits for many permits. If a process dies, its
+ * permits become free when their leases (`ttl`) expire, and other holders keep their permits.
  */
 export class Semaphore extends LockAccess<PermitOptions> {
   /** @internal */
@@ -40,8 +43,9 @@ export class Semaphore extends LockAccess<PermitOptions> {
   }
 
   /**
-   * How many permits there are. You can change this at any time. It applies at once to callers waiting in this process,
-   * and takes no permits away from their holders. Every process has its own number, and uses it for its own callers.
+   * The semaphore's total number of permits, which you can change at any time. A change applies at once to the callers
+   * that wait in this process, and takes no permits away from current holders. Other processes don't see the change:
+   * each process applies its own number to its own callers.
    * @throws LockArgumentError if you set it to anything but a whole number from 1 to 1,000,000.
    */
   get permits(): number {

@@ -7,8 +7,8 @@ import { assertOptionsObject, lockSubject } from '../../shared/invalid-option.js
 import type { TryRunResult } from './try-run.js';
 
 /**
- * Acquires a lock whose key and kind are already set. The methods work like those of LockClient, and throw the same
- * errors.
+ * A lock whose key and kind are already chosen, such as a semaphore, or the read or write side of a read/write lock.
+ * Its methods work like the LockClient methods of the same name, and throw the same errors, but take no key.
  */
 export class LockAccess<Options extends AccessOptions = AccessOptions> {
   /** @internal */
@@ -28,7 +28,10 @@ export class LockAccess<Options extends AccessOptions = AccessOptions> {
     return this.client.run(this.name, work, this.with(options));
   }
 
-  /** Like {@link run}, but not getting the lock is a result, not an error; see `LockClient.tryRun`. */
+  /**
+   * Runs `work` under the lock, like {@link run}, but returns `{ ran: false, reason }` instead of throwing if the lock
+   * is busy. See `LockClient.tryRun`.
+   */
   async tryRun<T>(work: LockedWork<T>, options?: Options): Promise<TryRunResult<T>> {
     return this.client.tryRun(this.name, work, this.with(options));
   }

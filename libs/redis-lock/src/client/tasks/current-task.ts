@@ -7,8 +7,8 @@ export interface CurrentTask {
   /** The name that was passed to `@CronLocked` or `guard`. */
   readonly name: string;
   /**
-   * When the run was due, in ms since 1970. It's the same on every node and in every attempt. Undefined for an
-   * interval, and for a run by hand that was given no tick.
+   * When this run of the task was due, in ms since 1970. The value is the same on every node and in every retry. It's
+   * undefined for a task that runs at an interval, and for a run that you started yourself without naming a tick.
    */
   readonly tick: number | undefined;
   /** The number of this attempt at the tick, starting at 1. */
@@ -25,7 +25,8 @@ export function findTask(): CurrentTask | undefined {
 }
 
 /**
- * Returns the tick and the attempt of the scheduled task that the calling code runs in.
+ * Returns details of the scheduled task's run that the calling code belongs to: when the run was due (`tick`), and
+ * which attempt it is (`attempt`).
  * @throws LockArgumentError outside a task.
  */
 export function currentTask(): CurrentTask {

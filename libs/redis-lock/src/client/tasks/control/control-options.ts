@@ -20,13 +20,19 @@ export interface ResumeTaskOptions {
 
 /** Options for running a task by hand. */
 export interface RunTaskOptions extends ResumeTaskOptions {
-  /** The past tick to run, which the work gets as `currentTask().tick`. If the run succeeds, that tick is done. */
+  /**
+   * The past tick to run, that is, a time at which the task was due. The task gets it as `currentTask().tick`. If the
+   * run succeeds, that tick is recorded as done.
+   */
   tick?: TaskTime | undefined;
 }
 
 /** Options for pausing a task. */
 export interface PauseTaskOptions extends ResumeTaskOptions {
-  /** When the pause expires: a time, or a duration from now with its unit, such as `'8h'`. A tick at that time runs. */
+  /**
+   * When the pause ends by itself: a time, or a duration from now with its unit, such as `'8h'`. If the task is due at
+   * exactly that time, it runs.
+   */
   until?: TaskTime | TemporalValue<'Duration'> | undefined;
 }
 

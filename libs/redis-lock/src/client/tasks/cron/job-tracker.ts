@@ -16,7 +16,9 @@ export interface CronJobLike {
   readonly isActive?: boolean;
   /** The name of `isActive` before version 4 of `cron`. */
   readonly running?: boolean;
-  /** When the job last fired. It must return the same object until the next firing. */
+  /**
+   * Returns when the job last fired. The method must keep returning the same `Date` object until the job fires again.
+   */
   lastDate?(): Date | null | undefined;
   /** Whether the job leaves out its callback while that is still running. */
   readonly waitForCompletion?: boolean;

@@ -8,13 +8,14 @@ import { throwInvalidOption } from '../../../shared/invalid-option.js';
 /** Options of a scheduled task. `wait` defaults to 0, a single attempt to get the lock. */
 export interface TaskOptions extends Omit<AccessOptions, 'signal'> {
   /**
-   * Runs a tick that no node started, as long as the tick is younger than this. If several ticks were missed, only the
-   * latest runs. Needs a cron schedule.
+   * How late a missed run may still start. If no node started the task when it was due, as during a deploy, a node runs
+   * it later, within this time. If several runs were missed, only the latest is made up for. The task needs a cron
+   * schedule.
    */
   catchUp?: Duration;
   /**
-   * The maximum number of attempts per tick, from 1 to 1,000. A tick is retried if its run throws or its node dies.
-   * With more than one attempt, the work must be safe to repeat. Needs a cron schedule.
+   * How many times each scheduled run may be attempted, from 1 to 1,000. A run is retried if it throws or its node
+   * dies, so with more than one attempt, the work must be safe to repeat. The task needs a cron schedule.
    * @default 1
    */
   attempts?: number;
@@ -24,10 +25,13 @@ export interface TaskOptions extends Omit<AccessOptions, 'signal'> {
    */
   retryDelay?: Duration;
   /**
-   * Whether this node may run the task now. It's asked before each tick, catch-up, retry, direct call and `runTask`, and
-   * must return true or false synchronously. If it returns false or throws, the node leaves the run to the others. A tick
-   * that no node takes counts as missed.
-   * @default always
+   * A function that says whether this node may run the task now. It must return true or false synchronously. If it
+   * returns false or throws, this node leaves the run to the other nodes. If no node takes a scheduled run, that run is
+   * reported as missed.
+   *
+   * The function is called before every run: a scheduled run, a catch-up, a retry, a direct call of the method, and
+   * `runTask`.
+   * @default this node may always run the task
    */
   when?: () => boolean;
 }
