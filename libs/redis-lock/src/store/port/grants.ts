@@ -86,8 +86,8 @@ export interface GrantInbox {
    */
   readonly wakes?: boolean;
   /**
-   * A number that your store must change whenever it replaces a connection. If the number has changed since a reply,
-   * the client no longer takes that reply as proof that the store's notifications reach it.
+   * A number that your store must change whenever it replaces a connection. A reply that arrived before the number
+   * changed doesn't prove that the store's notifications still reach this client.
    */
   readonly generation: number;
   /** Opens the inbox, or checks that it's still open. */
