@@ -29,7 +29,7 @@ describe.each(['redis', 'redlock'] as const)('A timeout on %s', (backend) => {
       await fixture.sleep(8_000);
       const client = fixture.client();
       const { message, details, holder } = await timeoutOf(client, keys);
-      expect(message).toMatch(/probably crashed, unless it has another "renew".* the key will be free in \d+ ms/);
+      expect(message).toMatch(/probably crashed, unless it uses a different "renew".* the key will be free in \d+ ms/);
       expect([message, details].map((text) => text.includes(holder?.holder ?? ''))).toEqual([false, true]);
       const promisedMs = Number(/free in (\d+) ms/.exec(message)?.[1]);
       const { ms } = await timed(async () => client.run(keys, () => undefined, { wait: '1m' }));

@@ -180,7 +180,7 @@ describeWithRedis('The key of @Locked', () => {
     expect((error as Error).message).toMatch(/Orders\.defaulted.*<id>.*undefined/);
   });
 
-  const ADVICE = /Use their positions, as <0> or <0\.id>, or a function of the arguments as the key/;
+  const ADVICE = /Use the parameters' positions, as <0> or <0\.id>, or a function of the arguments as the key/;
 
   test.each<[string, string, (key: string) => unknown]>([
     [

@@ -82,7 +82,9 @@ describeWithRedis('RedisLockModule', () => {
     expect(await app.get(Orders, { strict: false }).buy(7)).toBe(7);
     const error = await rejection(fixture.compile({ imports: [lockModule, WithoutLocks] }));
     expect((error as Error).message).toMatch(/Orders.*LockService \(import RedisLockModule\.forRoot\)/s);
-    expect((error as Error).message).toContain('second copy of nestjs-redis-lock: make that a peer dependency');
+    expect((error as Error).message).toContain(
+      'second copy of nestjs-redis-lock: make nestjs-redis-lock a peer dependency',
+    );
   });
 
   test('admits concurrent callers and never uses Redis with enabled: false', async () => {

@@ -33,7 +33,8 @@ export function InjectLockService(name?: string): ReturnType<typeof Inject> {
 
 /** Follows a request to import the module. Each copy of the library has its own `LockService` class, and so its own token. */
 export const SECOND_COPY_HINT =
-  'If it is imported, a package may have a second copy of nestjs-redis-lock: make that a peer dependency';
+  'If the module is already imported, one of your packages may have a second copy of nestjs-redis-lock: make ' +
+  'nestjs-redis-lock a peer dependency of that package';
 
 /** Formats the `forRoot` call of an instance, for messages. */
 export function formatForRoot(name: string | undefined): string {

@@ -79,7 +79,9 @@ describe('a template above the wrapper of another decorator', () => {
       `hooks.before({ args }); ${FORWARD}`,
     ].map(withRest),
   ])('refuses them, and still takes positions: %s', (wrapper) => {
-    expect(() => compile('<userId>', 'userId', wrapper)).toThrow(/no parameter "userId".*Use their positions/);
+    expect(() => compile('<userId>', 'userId', wrapper)).toThrow(
+      /no parameter "userId".*Use the parameters' positions/,
+    );
     expect(compile('order:<0>', 'userId', wrapper)(7)).toBe('order:7');
   });
 
