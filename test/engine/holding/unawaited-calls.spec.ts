@@ -11,7 +11,7 @@ type Call = () => Promise<unknown>;
 const fixture = VirtualFixture.use();
 
 const HINT =
-  /doesn't visibly await it\. .*If you do await the call, .*"reentrant: true"\. Otherwise .*"reentrant: false"/u;
+  /can't see that the lock's holder awaits the call\. .*If you do await the call, .*"reentrant: true"\. Otherwise .*"reentrant: false"/u;
 const LOGGED_HINT = expect.stringMatching(new RegExp(`^(?=.*NESTED_CALL_REFUSED).*${HINT.source}`, 'su'));
 
 /** Holds a lock for `ms`, and starts calls inside it. Resolves with how and when each ended. */

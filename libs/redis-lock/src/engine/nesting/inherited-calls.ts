@@ -124,8 +124,8 @@ function logRemedy({ hold, caller, isRetained }: LockScope, { key, settings }: L
   const why = isRetained
     ? `needs the lock of ${outer}, which lasts until a transaction ends, but the library can't see that the ` +
       'transaction awaits the call. If the transaction does await the call'
-    : `was started inside the lock of ${outer}, which doesn't visibly await it. A call re-enters a lock only if the ` +
-      'library can see the await. If you do await the call, as through RxJS or a callback';
+    : `was started inside the lock of ${outer}, but the library can't see that the lock's holder awaits the call. ` +
+      'Only an awaited call re-enters a lock. If you do await the call, as through RxJS or a callback';
   const remedy =
     `${settings.callerName ?? 'This call'} ${why}, give the call "reentrant: true". Otherwise the call has to wait ` +
     'for the lock: give it "reentrant: false" to confirm that. If a mock such as vi.fn() hides the await, set ' +
