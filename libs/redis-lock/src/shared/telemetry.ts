@@ -31,8 +31,8 @@ export interface ObservedClient {
 /** Receives the events of one client's locks. Implement the methods that you need. */
 export interface ClientTelemetry {
   /**
-   * Announces a lock before its first use, so that you can start its counters at 0. It's called at startup for each
-   * method with a lock decorator, and for each call of `locks.guard`.
+   * Announces a lock before its first use, so that you can start its counters at 0. It's called at startup for each key
+   * template of a lock decorator, and for each call of `locks.guard`. A key that comes from a function isn't announced.
    */
   expected?(lock: ExpectedLock): void;
   /**
@@ -115,7 +115,7 @@ interface Waited {
   /**
    * A promise of the trace context ({@link HoldTelemetry.trace}) of the holder that this caller waited for. That holder
    * can be in any process. The promise resolves to undefined if the trace is unknown, and never rejects. If the caller
-   * didn't wait, `behind` itself is undefined.
+   * waited for less than 50 ms, or not at all, `behind` itself is undefined.
    */
   readonly behind: Promise<string | undefined> | undefined;
 }
@@ -147,8 +147,8 @@ export interface Refused extends Waited {
 /** Receives the events of one hold: the time during which a caller has a lock. */
 export interface HoldTelemetry {
   /**
-   * The W3C `traceparent` of the span in which the caller holds the lock. Callers that wait for this lock, in any
-   * process, receive it as `Acquired.behind`, so that their spans can link to the holder's span.
+   * The W3C `traceparent` of the span in which the caller holds the lock. Callers that wait for this lock for 50 ms or
+   * more, in any process, can get it from `Acquired.behind`, so that their spans can link to the holder's span.
    */
   readonly trace?: string | undefined;
   /**

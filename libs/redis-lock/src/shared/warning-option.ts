@@ -8,7 +8,7 @@ import { throwInvalidOption } from './invalid-option.js';
  * - `'throw'` does what `'warn'` does, and also fails the startup or the call.
  *
  * The key `misuse` sets the action for all unlisted warnings about mistakes in your code or configuration. Some costly
- * mistakes, such as `DUPLICATE_IDEMPOTENT_KEY`, always throw unless you list their own code.
+ * mistakes, such as `DUPLICATE_IDEMPOTENT_KEY`, throw even with `misuse: 'warn'`. To change that, list their own code.
  */
 export type LockWarningActions = { misuse?: 'warn' | 'throw' } & {
   [Code in LockWarningCode]?: Code extends LockMisuseCode ? 'warn' | 'off' | 'throw' : 'warn' | 'off';

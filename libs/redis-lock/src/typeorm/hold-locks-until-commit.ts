@@ -3,7 +3,7 @@ import { holdLocksUntilCommit as holdLocksOf } from '../transactions/hold-locks-
 
 /**
  * Makes every transaction of a TypeORM data source keep all locks that are acquired inside it until it commits or rolls
- * back. Without this function, a transaction keeps only the locks under which it ran a statement. With it:
+ * back. By default, a transaction keeps only the locks that guard its statements. With this function:
  * - A transaction also keeps a lock under which no statement ran, and a lock with `watchTransactions: false`.
  * - After a rollback, an idempotent call or a scheduled task inside the transaction isn't recorded as done, even if it
  *   wrote nothing to the database.

@@ -7,8 +7,8 @@ export interface LockStats {
   /** When the client was created, in ms since the epoch. */
   readonly since: number;
   /**
-   * The statistics for each key template, such as `order:<>`. The template with the longest total wait comes first. If
-   * there are more than 500 templates, the rest are combined in one entry named `(others)`.
+   * The statistics for each key template, such as `order:<>`. The template with the longest total wait comes first.
+   * Once there are 500 entries, all further templates are combined in one entry named `(others)`.
    */
   readonly templates: readonly TemplateStats[];
   /** The 20 keys that callers have waited for most. */

@@ -19,7 +19,7 @@ export interface ReadWriteState {
  * A lock that many readers can hold together, or one writer alone. Callers are served in order of arrival, so new
  * readers queue behind a waiting writer. Each caller's hold has its own expiry time (lease).
  *
- * A writer can also take the read lock, but a reader can't become a writer.
+ * Code that runs inside the write lock can also take the read lock, but a reader can't become a writer.
  */
 export class ReadWriteLock {
   /** The lock for readers, which share it. */

@@ -8,7 +8,8 @@ export interface CurrentTask {
   readonly name: string;
   /**
    * When this run of the task was due, in ms since 1970. The value is the same on every node and in every retry. It's
-   * undefined for a task that runs at an interval, and for a run that you started yourself without naming a tick.
+   * undefined for a task that runs at an interval, and for a run that was started by hand, as with `runTask`, without a
+   * `tick`.
    */
   readonly tick: number | undefined;
   /** The number of this attempt at the tick, starting at 1. */

@@ -37,7 +37,7 @@ export interface LockDashboardOptions {
   taskActions?: boolean;
   /**
    * A function that returns the name of the user who performs an action in the dashboard. It receives the Express or
-   * Fastify request. The name appears in the log of a holder whose lock is force-released, and in a task's history.
+   * Fastify request. The name appears in the log of a holder whose lock is force-released, and in a task's record.
    * @default the host and process that serve the page
    */
   by?: (request: never) => string;
