@@ -21,7 +21,8 @@ export class PendingOrdersReport {
 
   /**
    * Runs every second, so that you can watch it; a run takes a few ms. With `attempts`, a tick may run twice. That is
-   * safe here, because each run replaces the whole report with a fenced write.
+   * safe here, because each run replaces the whole report with a fenced write. If you copy `catchUp` and `attempts`,
+   * make your own task safe to repeat too.
    */
   @Cron(CronExpression.EVERY_SECOND)
   @CronLocked('pending-orders', { ttl: '10s', maxHold: '1m', catchUp: '1m', attempts: 3 })

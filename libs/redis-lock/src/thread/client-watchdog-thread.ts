@@ -66,6 +66,9 @@ export class ClientWatchdogThread implements WatchdogThread {
     }
   }
 
+  /**
+   * If the time ends before the thread has loaded, `health()` reports `'thread'`, although the thread may still fail.
+   */
   async startWithin(timeoutMs: number): Promise<void> {
     this.start();
     const starting = this.joined?.thread.starting;
@@ -114,7 +117,10 @@ export class ClientWatchdogThread implements WatchdogThread {
     thread.post({ connect: client });
   }
 
-  /** The thread can't ask for a renewed certificate when it needs one, because this thread is blocked then. */
+  /**
+   * The thread can't ask for a renewed certificate when it needs one, because this thread is blocked then. So while
+   * locks are held, the TLS options are copied about once a second, which runs any getter among them.
+   */
   private sendTls({ thread, client, tls }: Joined): void {
     if (tls.length === 0 || Math.abs(this.beatAt - this.tlsAt) < LINGER_MS / 2) return;
     this.tlsAt = this.beatAt;

@@ -19,7 +19,10 @@ export interface ClientSource {
   readonly maxBlockedMs: number;
 }
 
-/** One server of a client. The watchdog thread sends this to request the server's newest secret. */
+/**
+ * One server of a client. The watchdog thread sends this to request the server's newest secret. `credentials` runs on
+ * the main thread, so while that thread is blocked, the last secret stays in use.
+ */
 export interface ServerRef {
   readonly client: number;
   readonly node: number;

@@ -28,6 +28,7 @@ const HOLDERS: readonly [...Column<LockHolding>[], Column<LockHolding>] = [
 
 const WAITERS: readonly [...Column<LockWaiter>[], Column<LockWaiter>] = [
   { head: 'WAITER', text: processText },
+  // This is how long the process has had its place in the queue, which can differ from how long a caller has waited.
   { head: 'WAITING', text: (waiter) => agoText(waiter.since), align: 'right' },
   since,
   {

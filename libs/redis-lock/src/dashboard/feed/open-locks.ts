@@ -46,7 +46,10 @@ export class OpenLocks {
     this.byKey.delete(key);
   }
 
-  /** Inspects a lock that has just been opened, or else the one that was refreshed least recently. */
+  /**
+   * Inspects a lock that has just been opened, or else the one that was refreshed least recently. With one call per
+   * frame, that takes up to 4 commands a second, or 6 for a lock that is handed off.
+   */
   async refreshNext(): Promise<void> {
     const next = this.keys.find((key) => !this.byKey.has(key)) ?? this.keys[0];
     const count = next === undefined ? undefined : this.viewers.get(next);

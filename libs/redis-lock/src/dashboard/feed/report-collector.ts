@@ -25,7 +25,11 @@ const REPORTS_PER_SECOND = 5;
 /** The shortest time without a report after which a process counts as gone, in ms. */
 const MIN_EXPIRY_MS = 3_000;
 
-/** How far before a request the points of its reports may still be incomplete, in ms. A process's clock may be behind. */
+/**
+ * How far before a request the points of its reports may still be incomplete, in ms. A process's clock may be behind.
+ * If that clock is over 6 s behind, some of the process's activity is missing. Its ages on the page are off by the
+ * difference too.
+ */
 const OVERLAP_MS = 3 * POINT_MS;
 
 /**
@@ -46,7 +50,13 @@ interface ProcessEntry {
   askedAt: number;
 }
 
-/** Polls all processes over pub/sub for reports on their locks, and keeps the latest ones. */
+/**
+ * Polls all processes over pub/sub for reports on their locks, and keeps the latest ones.
+ *
+ * While a page is open, the process that serves it needs about 1 MB for each process with 10 busy key templates, or
+ * 2 MB with 20. The memory is freed 10 s after the last page has closed. These figures were measured on 2 cores, with
+ * simulated processes that each used every key template 10 times in 3 s.
+ */
 export class ReportCollector {
   /** Whether Redis refuses pub/sub, so that other processes can't report. */
   isPubSubRefused = false;
@@ -121,7 +131,8 @@ export class ReportCollector {
     const { openedAt, expiryMs } = this;
     if (openedAt === undefined) return undefined;
     return this.byProcess.values().reduce((since, entry) => {
-      // A process that has fallen silent has crashed by the time it expires, or can't reach Redis.
+      // A process that has fallen silent has crashed by the time it expires, or can't reach Redis. One that crashed
+      // before its first report is unknown, so the figures still count as complete.
       const isSilent = !entry.report.isLast && !isLive(entry, expiryMs);
       return Math.max(since, isSilent ? entry.at + expiryMs : (entry.points.missingUntil ?? 0));
     }, openedAt);

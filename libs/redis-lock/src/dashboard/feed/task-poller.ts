@@ -7,7 +7,11 @@ import { problemOf } from './problems.js';
 import { toTaskRow } from './task-rows.js';
 import { TaskControl } from '../../client/tasks/control/task-control.js';
 
-/** How many tasks one round reloads, and the time between two rounds with a single server, in ms. */
+/**
+ * How many tasks one round reloads, and the time between two rounds with a single server, in ms. Reading a task takes 2
+ * commands, and one more if it's running or overdue. If a run is recorded as running but has no lock, the task is read
+ * twice.
+ */
 const ROUND = { tasks: 20, everyMs: 2_000 };
 
 /** How many tasks are read at once when they are new. A page shows each batch as it arrives. */

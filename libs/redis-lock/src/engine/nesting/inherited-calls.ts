@@ -47,8 +47,8 @@ class InheritedCalls implements WaitingCalls {
 }
 
 /**
- * Resolves with true once a holder awaits the call, which it may also do later. Resolves with false once the holder
- * has ended or lost its lock.
+ * Resolves with true once a holder awaits the call, which it may also do later. Resolves with false once the holder has
+ * ended or lost its lock. Meanwhile the call is in no queue, so it isn't listed as a waiter.
  * @param slowWaitMs when a call that still waits logs the remedy, in case its holder awaits it unseen.
  * @throws what a caller that waits for a busy lock would get.
  */

@@ -30,7 +30,8 @@ export class HolderTraces {
   }
 
   /**
-   * Returns the trace of the last holder of a key.
+   * Returns the trace of the last holder of a key. A key stores only one trace. So if a lock has several holders, a
+   * waiter links to one at most, and a brief holder can hide a long one.
    * @param since the token of the holder that the caller first found. An earlier holder didn't cause the wait.
    * @param sharedMs how long the caller has waited for a lock with shares. Once that outlasts the traces of released
    * locks, an earlier holder counts too: it has shared the lock with the one that was found.

@@ -14,7 +14,8 @@ export function closeUnsent(result: unknown): void {
 
 /**
  * Keeps the error of a result's file until Nest listens for it. Before Nest 12, a file that fails to open while its
- * result waits for the store would end the process.
+ * result waits for the store would end the process. On Nest 11 with Express, the client may still get a closed
+ * connection instead of Nest's 400.
  */
 export function keepFileError(result: unknown): void {
   try {

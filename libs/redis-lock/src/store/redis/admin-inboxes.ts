@@ -10,7 +10,10 @@ export interface Inboxes {
   readonly prefix: string;
 }
 
-/** Fills in `listening` for each waiting member. */
+/**
+ * Fills in `listening` for each waiting member. In a Cluster, only the current masters are asked. So after a planned
+ * failover, a client that is still subscribed at the old master counts as not listening, although it gets its messages.
+ */
 export async function withListeners(
   { servers, prefix }: Inboxes,
   locks: readonly LockDescription[],

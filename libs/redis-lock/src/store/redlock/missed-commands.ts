@@ -55,8 +55,9 @@ export class MissedCommands {
 }
 
 /**
- * A reset ends the socket a moment before `isReady` turns false. So does READONLY, but that says that the command hasn't
- * run, and resending it would loop.
+ * A reset ends the socket a moment before `isReady` turns false. So does READONLY, but that says that the command
+ * hasn't run, and resending it would loop. A server that has become a replica can still cause many reconnects a second,
+ * until it's a master again or is stopped.
  */
 function isConnectionLost(server: RedisConnection, { mayHaveRun }: LockUnavailableError): boolean {
   return !server.isReady || (!server.isWritable && mayHaveRun);

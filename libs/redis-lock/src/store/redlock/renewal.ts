@@ -59,6 +59,8 @@ export class Renewal extends Vote<number, RenewReply> {
       for (const server of this.gone) this.repair(server, granted.remainingMs);
       this.settle({ status: 'renewed', ...granted });
     } else if (this.rulesOutMajority(this.gone.length)) {
+      // A delayed renewal can find the lock missing just before a repair restores it. The lock is then lost as `taken`,
+      // although nobody took it.
       // A mere confirmation doesn't reach the holder, whose work goes on.
       if (this.command.leaseMs !== CONFIRM_ONLY) this.releaseRemainder();
       this.settle({ status: 'gone' });

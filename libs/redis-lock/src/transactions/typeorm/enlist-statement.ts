@@ -9,7 +9,8 @@ import type { SqlDatabase } from './sql-database.js';
 import type { QueryRunnerLike } from './typeorm-types.js';
 
 /**
- * Ties a statement to the locks that guard it, and returns those that guard its rows.
+ * Ties a statement to the locks that guard it, and returns those that guard its rows. Even after a read, and even on
+ * another connection, a transaction keeps a plain lock or a write lock, because it may write what depends on that read.
  * @throws LockLostError for a write, LockTransactionError for a read.
  */
 export function enlistStatement(

@@ -41,6 +41,7 @@ export const REQUIRED_COMMANDS: readonly RequiredCommand[] = [
   { name: 'set', args: onLockKey('1', 'PX', 5_000) },
   { name: 'get', args: onLockKey() },
   { name: 'script|load', args: () => ['return 1'], without: 'scripts are sent in full whenever Redis lacks them' },
+  // Without INFO, a waiter may also miss a turn on a server that was a replica before.
   { name: 'info', args: () => ['server'], without: 'the eviction policy cannot be checked' },
   {
     name: 'pubsub|numsub',

@@ -11,6 +11,12 @@ export type Lateness = Pick<TaskHealth, 'overdueSince' | 'overrunSince' | 'isSto
 
 /**
  * Compares the stored state with the clock. Live nodes advance `nextTick`, so a past value means that none is up.
+ *
+ * A task can look overdue although no tick is affected:
+ * - An interval does after a restart, because the new nodes count from their own start.
+ * - A recovering task does for up to 5 s after a change of schedule, because the change is recorded only once the last
+ *   run's cooldown has ended.
+ * - A recovering task does if it's read on a machine whose clock is two minutes behind.
  * @param own this node's schedule, if it follows one.
  */
 export function findLateness(state: TaskState, own: Omit<Declared, 'at'> | undefined, now: number): Lateness {

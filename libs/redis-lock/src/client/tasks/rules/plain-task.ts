@@ -17,7 +17,11 @@ function plan(facts: Facts, starting?: number): Plan {
   return applyRules(facts, [findAbandoned, findMissed, retryOrGiveUp]);
 }
 
-/** A late call still runs a tick that was reported as missed, unless the tick has since been run by hand. */
+/**
+ * A late call still runs a tick that was reported as missed, unless the tick has since been run by hand. During a
+ * deployment that adds or removes `catchUp` or `attempts`, the call may also be skipped if a node with those options
+ * has reported the tick.
+ */
 function decideCall({ record, policy: { storeKeepsRecords } }: Facts, tick: number): NewRun | Skipped {
   return storeKeepsRecords && hasStarted(record, tick) ? { takenTick: tick } : { tick, attempt: 1 };
 }

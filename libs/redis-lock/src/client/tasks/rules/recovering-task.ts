@@ -26,7 +26,9 @@ function decideInspection(facts: CheckFacts): Inspection {
 function decideCheck(facts: CheckFacts): CheckDecision {
   const { view, wasStopped } = facts;
   const settle = { action: 'settle', mustDeclare: false } as const;
-  // A tick that has started is still retried, even if the job has stopped since.
+  // A tick that has started is still retried, even if the job has stopped since. But if a node's job is disabled or its
+  // scheduler is off, that node takes no retries and explains no ticks. If every node is like that, the ticks count as
+  // missed.
   if (!view && !wasStopped) return settle;
   const { dueAttempt, record, isPending } = plan(facts);
   if (dueAttempt) {

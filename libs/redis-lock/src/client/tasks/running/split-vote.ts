@@ -11,7 +11,8 @@ const BACKOFF = { initialMs: 20, maxMs: 500 };
 /**
  * Wraps an attempt that all nodes make at the same moment. On Redlock, that can cause a *split vote*: each node gets a
  * minority of the servers, so all nodes find the lock busy although none holds it. A node retries after a random delay
- * until a majority reports the same holder, or until it sees a cooldown, which proves that the task has run.
+ * until a majority reports the same holder, or until it sees a cooldown, which proves that the task has run. If a tick
+ * is due just before a run ends, a retry may therefore run that tick right afterwards, instead of skipping it.
  */
 export function retryOnSplitVote<T>(locks: LockRunner, { text }: LockKey, acquire: () => Promise<T>): Promise<T> {
   return retry(acquire, {

@@ -145,7 +145,8 @@ export class TaskRunner {
   }
 
   /**
-   * Starts a run outside the schedule, even while the task is paused. The run isn't retried.
+   * Starts a run outside the schedule, even while the task is paused. The run isn't retried. Unlike a catch-up or a
+   * retry, it keeps the caller's async context, unless the caller is a listener of this task's report.
    * @param reported the record's text, if a listener on another node asks for the run.
    * @throws LockArgumentError if the task has no such tick, and what `acquire` throws.
    */

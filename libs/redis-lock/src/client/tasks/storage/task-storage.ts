@@ -23,7 +23,10 @@ export interface TaskStorage {
    */
   write(lock: ScopeHandle, record: TaskRecord, neededMs: number, isOptional: boolean): Promise<void>;
 
-  /** Like {@link write}, for the end of a run. Returns undefined if the store keeps no record of this task. */
+  /**
+   * Like {@link write}, for the end of a run. Returns undefined if the store keeps no record of this task. If the end
+   * is never recorded, the run is reported as `abandoned`.
+   */
   writeEnd(
     lock: ScopeHandle,
     record: TaskRecord,

@@ -23,7 +23,10 @@ export class TraceHistory implements TaskStorage {
     return record && { record, settings: NO_SETTINGS };
   }
 
-  /** These writes can arrive in any order, so a run is only written once it has ended. */
+  /**
+   * These writes can arrive in any order, so a run is only written once it has ended. The task doesn't wait for the
+   * write. If the write never succeeds, the dashboard omits the run.
+   */
   async write({ hold: { lease } }: ScopeHandle, record: TaskRecord, neededMs: number): Promise<undefined> {
     if (record.runs.some(isRunning)) return;
     const { runs, lastSuccess, lastFailure } = record;

@@ -52,5 +52,8 @@ export function judgeResult({ body, before, now, raw, isUnsubscribed, recorder, 
 
   const needsBody = status !== 204 && !(status >= 300 && headers.location);
   const hasOwnBody = isPreempted ? shield.hasLostBody && !isBody(body) && needsBody : raw.headersSent;
+  // Even a result of plain data can be incomplete. That happens if a timeout sets a status instead of throwing, fires
+  // twice, or fires before the handler starts. It also happens if an interceptor cancels the request when the client
+  // leaves, or retries a handler that has sent its response and then thrown.
   return { result: hasOwnBody || isUnsure ? 'incomplete' : 'complete', status, headers, isUnsent };
 }

@@ -10,6 +10,9 @@ const HEAD_METHODS = ['setHeader', 'setHeaders', 'appendHeader', 'removeHeader',
 /**
  * Lets a handler finish after something else has responded, usually a timeout. Node throws when a header is set that
  * late, so finished work would count as failed, and a retry would repeat it.
+ *
+ * If the handler pipes a stream, the shield doesn't close its source. As in plain Nest, a callback that responds after
+ * the handler has ended can crash the process, and so can a timeout in the middle of a raw stream on Fastify.
  */
 export class TimeoutShield {
   /** Whether the handler tried to send its own body too late. */

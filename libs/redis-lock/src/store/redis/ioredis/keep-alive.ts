@@ -11,6 +11,9 @@ export const IDLE = 'idle';
 /**
  * Keeps a NAT, a load balancer or the server from dropping an idle connection, and replaces a connection that was
  * dropped anyway. TCP keep-alive alone isn't enough, because proxies and Redis count only commands as activity.
+ *
+ * While a dashboard page is open, a node with the dashboard module is never idle. If that node takes no locks, it stays
+ * on a master that has become a replica, and the page misses the node.
  * @param limitMs how long the server may take to reply.
  * @param probeKey a key that never exists. The probe is then a write, which a master that has become a replica refuses.
  */

@@ -2,7 +2,7 @@ import type { ConnectionOptions } from 'node:tls';
 import type { ClusterOptions, RedisOptions } from 'ioredis';
 import type { OrText, WithText } from '../../../shared/env-values.js';
 
-/** The ioredis options that are converted from strings. */
+/** The ioredis options that are converted from strings. The strings are trimmed first. */
 type Converted =
   | 'port'
   | 'db'

@@ -71,7 +71,10 @@ export class DefaultReplicas {
     this.recountAt = time.now() + RECOUNT_MS;
   }
 
-  /** Call this before sending a command. The count is then known by the time that command has its reply. */
+  /**
+   * Call this before sending a command, and before the probe of an idle connection. The count is then known by the time
+   * that command has its reply.
+   */
   recountIfDue(): void {
     if (this.recountAt === Infinity || time.now() < this.recountAt) return;
     this.recountAt = time.now() + RECOUNT_MS;

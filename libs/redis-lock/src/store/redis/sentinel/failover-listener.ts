@@ -21,7 +21,9 @@ const RECONNECT_MS = { ours: 1_500, ioredis: 60_000 };
 
 /** The options of a client that listens for failovers, given those of the connection. */
 export function listenerOptions({ sentinelReconnectStrategy: retryStrategy }: RedisOptions): RedisOptions {
-  // The user's client may come from another copy of ioredis, so its default is recognized by shape and value.
+  // The user's client may come from another copy of ioredis, so its default is recognized by shape and value. If the
+  // user's own `function` has no parameters and returns 60,000, it's mistaken for that default. An arrow function
+  // isn't.
   const mayBeDefault = retryStrategy?.length === 0 && retryStrategy.prototype !== undefined;
   const sooner = (times: number): number | null | void => {
     const ms = retryStrategy?.(times);

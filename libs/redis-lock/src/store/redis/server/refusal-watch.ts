@@ -35,7 +35,10 @@ interface Episode<Cause> {
   timer?: NodeJS.Timeout;
 }
 
-/** Follows a server from a refused command until it accepts commands again, and logs a lasting refusal once. */
+/**
+ * Follows a server from a refused command until it accepts commands again, and logs a lasting refusal once. An idle
+ * node finds out about a refusal at its next command or health check.
+ */
 export class RefusalWatch<Cause extends Refusal> {
   private episode: Episode<Cause> | undefined;
   private isStopped = false;
