@@ -54,7 +54,8 @@ export class LockHealthIndicator {
   }
 
   /**
-   * Checks whether the application can acquire locks. Calls within one second share one result.
+   * Checks whether the application can acquire locks, by running the commands of a real lock on a scratch key. Calls
+   * within one second share one result.
    *
    * If locks work but something is wrong, the status is `degraded`. Versions of terminus before 12.2 don't have that
    * status, so they report `up`, with a list of `problems`.

@@ -2,7 +2,10 @@ import type { HotKey } from '../../engine/observing/hot-keys.js';
 import type { Counts, LockCounts } from '../../engine/observing/lock-counts.js';
 import type { ObservedCaller } from '../../engine/observing/monitor.js';
 
-/** The lock statistics of this process: totals since the client was created, and the current state. */
+/**
+ * The lock statistics of this process: totals since the client was created, and the current state. The time that a node
+ * waits to become the leader doesn't count as waiting.
+ */
 export interface LockStats {
   /** When the client was created, in ms since the epoch. */
   readonly since: number;

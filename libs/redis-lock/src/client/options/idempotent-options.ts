@@ -17,7 +17,7 @@ export interface IdempotentOptions extends AccessOptions {
   keep?: Duration;
   /**
    * The size of the largest result that is stored, up to 16 MiB. It counts the bytes of the result's JSON, or of an
-   * HTTP response's body.
+   * HTTP response's body. The type information for dates and class instances is stored in addition.
    *
    * If a result is larger, the call that did the work still returns it, and logs a warning. Later calls with that key
    * don't run the work, and throw LockAnswerNotKeptError.

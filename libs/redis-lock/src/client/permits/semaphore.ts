@@ -25,8 +25,8 @@ export interface SemaphoreState {
 }
 
 /**
- * Limits how many callers run at the same time, across all nodes. For a limit *per second*, use a rate limiter such as
- * `@nestjs/throttler` instead.
+ * Limits how many callers run at the same time, across all nodes. To limit the calls *per second*, also set `minHold`,
+ * so that each call keeps its permit for at least that long.
  *
  * Callers are served in order of arrival, even if the first in the queue waits for many permits. If a process dies, its
  * permits become free when their leases (`ttl`) expire, and other holders keep their permits.

@@ -15,6 +15,8 @@ export interface LockDashboardOptions {
   /**
    * Decorators for the page's controller and for each of its routes. If a global guard asks for a bearer token, pass the
    * decorator that exempts a route from that guard, as in `decorators: [Public()]`. `guards` then protects the page.
+   *
+   * Put guards into `guards`, because a guard that you add with a decorator runs twice.
    * @default none
    */
   decorators?: (ClassDecorator & MethodDecorator)[];

@@ -12,9 +12,12 @@ export type LockedHandlerOptions = Omit<LockedOptions, 'onBusy' | 'returns' | 'w
 /**
  * Runs a handler under a lock whose key is built from the request, before any pipe runs. The key can use these parts:
  * - HTTP: `user`, `params`, `query`, `body`, `headers`
- * - microservice: `data`, `context`
+ * - microservice: `data`, `context` (in a `@GrpcStreamCall`, the key can't use the values of the messages)
  * - WebSocket gateway: `data`, `client`
  * - GraphQL: `args`, `parent`, `context`, `user` (which is `context.req.user`)
+ *
+ * If your framework doesn't set `request.user`, as with Vendure, use `@Locked` and take the user from an argument, as
+ * in `@Locked('cart:<ctx.activeUserId>')`.
  *
  * **The key sees raw values**, so `/9` and `/09` could lock the same voucher under two keys. If the handler takes the
  * value as a number, the library prevents that by responding to `/09` with a 400. Otherwise, write `<params.id:int>` or

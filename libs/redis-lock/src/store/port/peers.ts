@@ -6,7 +6,9 @@ export interface PeerStore {
 
 /** Publish/subscribe between clients. A message may get lost or arrive twice, and isn't kept for later subscribers. */
 export interface LockPeers {
-  /** Subscribes to some channels, until the subscription is closed. */
+  /**
+   * Subscribes to some channels, until the subscription is closed. If it throws, the subscription counts as refused.
+   */
   listen(channels: readonly [string, ...string[]], listener: PeerListener): PeerSubscription;
 
   /** Publishes a message to all subscribers of a channel, including the sender. */

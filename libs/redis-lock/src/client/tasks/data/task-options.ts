@@ -5,12 +5,16 @@ import { LockArgumentError } from '../../../shared/lock.errors.js';
 import type { AccessOptions } from '../../options/lock-options.js';
 import { throwInvalidOption } from '../../../shared/invalid-option.js';
 
-/** Options of a scheduled task. `wait` defaults to 0, a single attempt to get the lock. */
+/**
+ * Options of a scheduled task. `wait` defaults to 0, a single attempt to get the lock.
+ *
+ * Keep `ttl` well above 1 s. After downtime, counting the missed ticks can block the event loop for that long.
+ */
 export interface TaskOptions extends Omit<AccessOptions, 'signal'> {
   /**
    * How late a missed run may still start. If no node started the task when it was due, as during a deploy, a node runs
    * it later, within this time. If several runs were missed, only the latest is made up for. The task needs a cron
-   * schedule.
+   * schedule. The option is off by default, because a late or second run could do harm.
    */
   catchUp?: Duration;
   /**

@@ -27,6 +27,10 @@ const keyParameter = createParamDecorator((_data: unknown, context: ExecutionCon
  *
  * A request gets a 400 if the header has several different keys, a blank key, or a key that is too long.
  *
+ * If you change the format of the key that you send to your provider, a retry could be charged again. So first deploy
+ * code that saves each request's provider key before the charge, and reuses the saved key on a retry. Change the format
+ * only when requests without a saved key are no longer retried.
+ *
  * >```ts
  * >@Post('payments')
  * >@IdempotentHandler('payments:<user.id>')
