@@ -99,7 +99,7 @@ describeWithRedisServer('The doctor reports', () => {
     const findings = await findingsOf(['--rename-command', 'PUBSUB', 'hidden']);
     expect(findings).toContainEqual(
       'WARN renamed commands: Unknown to this server: pubsub|numsub. As a result, a process that dies while ' +
-        'waiting delays the next waiter by 3 s',
+        'waiting delays the next waiter by 3 s, and a forced release cannot report which holders were notified',
     );
   });
 

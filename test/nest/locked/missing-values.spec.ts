@@ -126,7 +126,7 @@ describeWithRedis('A missing value in a key', () => {
     const server = await fixture.server({ controllers: [Requests] });
     for (const query of ['', '?id=']) expect((await server.get(`/piped${query}`)).status).toBe(500);
     const message =
-      /placeholder <id> of "order:<id>".* If the value comes from a request, use @LockedHandler.*which responds with 400\./;
+      /placeholder <id> of "order:<id>".* If the value comes from a request, validate it in a pipe, or use @LockedHandler.*which responds with 400\./;
     expect(fixture.logs.of('error')).toEqual([expect.stringMatching(message), expect.stringMatching(message)]);
   });
 

@@ -133,6 +133,9 @@ function findSubtype(name: string, base: Class | undefined): Class | undefined {
 /** Stops every copy of class-transformer, which reads `value.constructor.prototype.constructor` to find the rules. */
 function refusingClass(refuse: (what: string) => never): Class {
   function Unrestored(): void {}
-  Object.defineProperty(Unrestored.prototype, 'constructor', { get: () => refuse("its class's serialization rules") });
+  const what =
+    "its class's serialization rules. Return plain data. Or keep class-transformer out of the bundle, give the class " +
+    'a unique name, and remove its toJSON';
+  Object.defineProperty(Unrestored.prototype, 'constructor', { get: () => refuse(what) });
   return Unrestored;
 }

@@ -46,6 +46,8 @@ export const REQUIRED_COMMANDS: readonly RequiredCommand[] = [
   {
     name: 'pubsub|numsub',
     args: (scratch) => [scratch.inbox('doctor')],
-    without: 'a process that dies while waiting delays the next waiter by 3 s',
+    without:
+      'a process that dies while waiting delays the next waiter by 3 s, and a forced release cannot report ' +
+      'which holders were notified',
   },
 ];
