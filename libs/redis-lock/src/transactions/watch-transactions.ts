@@ -8,8 +8,9 @@ import { isDataSource, watchDataSource, watchLoadedTypeorm } from './typeorm/wat
  * Registers your ORM's client, so that the library can follow its transactions and keep locks until their commit. Call
  * it where you create the client, before the client's first transaction.
  *
- * The library usually finds the client by itself. You need this function if you bundle your app or load Prisma as an ES
- * module, for example, and no Nest provider has the client at startup.
+ * Most apps don't need this function, because the library finds the client by itself. But in a bundled app, with Prisma
+ * 8, or with Prisma loaded as an ES module, the library searches only your Nest providers. In those cases, call this
+ * function unless a provider has the client at startup.
  * @param client a client of TypeORM, Prisma, Drizzle, Kysely, Knex, Sequelize, MikroORM or MongoDB, or a Mongoose
  * connection. With TypeORM and Prisma 8, register each client. With the others, one call covers all clients of the same
  * class, and you can also pass the class.
