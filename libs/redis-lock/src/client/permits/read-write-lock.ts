@@ -8,9 +8,9 @@ export interface ReadWriteState {
   readonly readers: readonly ShareHolder[];
   readonly writer: ShareHolder | undefined;
   /**
-   * How many entries are in the lock's queue in Redis, which can be fewer than the waiting callers. A caller with
-   * `fair: true` has its own entry. The other callers of a process share one entry for all readers, and one for all
-   * writers.
+   * How many entries are in the lock's queue in Redis, which can be fewer than the waiting callers. That's because the
+   * waiting readers of a process share one entry, and so do its waiting writers. A caller with `fair: true` always has
+   * its own entry.
    */
   readonly queued: number;
 }

@@ -17,9 +17,9 @@ export interface SemaphoreState {
   readonly available: number;
   readonly holders: readonly ShareHolder[];
   /**
-   * How many entries are in the semaphore's queue in Redis, which can be fewer than the waiting callers. A caller with
-   * `fair: true` has its own entry. The other callers of a process share one entry if they want the same number of
-   * permits.
+   * How many entries are in the semaphore's queue in Redis, which can be fewer than the waiting callers. That's because
+   * callers in the same process share one entry if they want the same number of permits. A caller with `fair: true`
+   * always has its own entry.
    */
   readonly queued: number;
 }

@@ -19,9 +19,10 @@ export type LockedHandlerOptions = Omit<LockedOptions, 'onBusy' | 'returns' | 'w
  * If your framework doesn't set `request.user`, as with Vendure, use `@Locked` and take the user from an argument, as
  * in `@Locked('cart:<ctx.activeUserId>')`.
  *
- * **The key sees raw values**, so `/9` and `/09` could lock the same voucher under two keys. If the handler takes the
- * value as a number, the library prevents that by responding to `/09` with a 400. Otherwise, write `<params.id:int>` or
- * `<params.id:uuid>`, or use `@Locked`, which sees the values after the pipes.
+ * **The key is built from raw request values.** So requests for `/vouchers/9` and `/vouchers/09` could get
+ * different locks for the same voucher. If the handler takes the value as a number, the library prevents that by
+ * responding to `/09` with a 400. Otherwise, write `<params.id:int>` or `<params.id:uuid>`, or use `@Locked`, which
+ * sees the values after the pipes.
  *
  * **`request.user` and the session are loaded before the lock**, so they can be outdated after a wait. Take only the ID
  * from `request.user`, and read the user's row in the handler. Reload and save a session in the handler too.

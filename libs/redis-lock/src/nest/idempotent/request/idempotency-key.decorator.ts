@@ -27,9 +27,10 @@ const keyParameter = createParamDecorator((_data: unknown, context: ExecutionCon
  *
  * A request gets a 400 if the header has several different keys, a blank key, or a key that is too long.
  *
- * If you change the format of the key that you send to your provider, a retry could be charged again. So first deploy
- * code that saves each request's provider key before the charge, and reuses the saved key on a retry. Change the format
- * only when requests without a saved key are no longer retried.
+ * Take care if a deploy changes how you build the provider's key from this value. A request that is retried after the
+ * deploy then sends a different key, and could be charged again. So first deploy code that saves each request's
+ * provider key before the charge, and reuses the saved key on a retry. Change the format only when requests without a
+ * saved key are no longer retried.
  *
  * >```ts
  * >@Post('payments')
