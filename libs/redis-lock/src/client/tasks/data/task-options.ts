@@ -9,7 +9,7 @@ import { throwInvalidOption } from '../../../shared/invalid-option.js';
  * Options of a scheduled task. `wait` defaults to 0, a single attempt to get the lock.
  *
  * Keep `ttl` well above 1 s. After downtime, the library counts the runs that the task has missed, and that can block
- * the event loop for 1 s.
+ * the event loop for up to a second.
  */
 export interface TaskOptions extends Omit<AccessOptions, 'signal'> {
   /**
