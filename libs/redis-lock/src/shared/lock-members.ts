@@ -20,8 +20,11 @@ export interface LockMember {
 /** A holder of a lock. */
 export interface LockHolding extends LockMember {
   /**
-   * The holder's fencing token, a number that is larger for each later holder. If the holder's process has passed the
-   * lock directly among its own callers, this is the token of the first of those callers.
+   * The holder's fencing token, a number that is larger for each later holder.
+   *
+   * This can be lower than the token that the running code has. When several callers in one process wait for a key, the
+   * process can pass the lock from one to the next without telling the store. Each caller gets a new token, but this
+   * field still shows the first caller's token.
    */
   readonly token: number;
   /** How long the lease lasts if it isn't renewed, in ms. */

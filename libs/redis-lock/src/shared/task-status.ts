@@ -49,15 +49,19 @@ export interface TaskHealth {
   /** Whether a tick has passed since the application stopped or deleted the job. */
   readonly isStopped?: boolean | undefined;
   /**
-   * The failed run that needs attention, if there is one. If the task's last run failed, it's that run. Otherwise it's
-   * the failed run for the latest tick (the latest time that the task was due), until a rerun of that tick succeeds.
+   * The task's failed run that needs attention, if there is one. If the task's last run failed, this is that run.
+   *
+   * A failure also stays here if the last run succeeded, but wasn't for the latest tick (the latest time that the task
+   * was due), as when you rerun an older tick. If the run for the latest tick failed, this is that run, until a rerun
+   * of that tick succeeds.
    */
   readonly failure?: RecordedRun | undefined;
   /** Set if the last tick was missed, until a run for that tick succeeds. */
   readonly missed?: { readonly tick: number; readonly count: number } | undefined;
   /**
-   * The times at which the task was due, but is known to have failed or been missed, in ms since 1970. The latest time
-   * comes first. A time is left out if its rerun has succeeded, or is running now.
+   * The due times of the task's runs that are known to have failed or been missed, in ms since 1970, the latest first.
+   * You can rerun the task for such a time with `runTask`. A time is left out while its rerun is running, and once its
+   * rerun has succeeded.
    */
   readonly undoneTicks: readonly number[];
   /**

@@ -53,8 +53,9 @@ export interface ClientTelemetry {
   /** This node has read or written the record of a task. */
   taskRecorded?(history: TaskHistory): void;
   /**
-   * Called when any client has removed a scheduled task with `removeTask`, even a task that this node never had. If
-   * `expected` or `taskDue` reports the task later, the task exists again.
+   * Called when a scheduled task has been removed with `removeTask`, on any node. It's called even if this node never
+   * had that task. A removed task can come back: treat it as existing again if `expected` or `taskDue` is later called
+   * for it.
    */
   taskRemoved?(task: Pick<TaskRun, 'template'>): void;
   /** The store has replied to a command, or the command has failed. */
@@ -104,8 +105,9 @@ export interface AcquireTelemetry {
   /** The caller doesn't get the lock. */
   refused?(how: Refused): void;
   /**
-   * Called when the request ends because the caller no longer needs the lock. Either an idempotent call has found its
-   * stored result, or the request was only an intermediate step in locking several keys together.
+   * Called when a request for a lock ends because the caller no longer needs the lock. That happens in two cases:
+   * - An idempotent call has found the stored result of an earlier call, so it has no work to run.
+   * - The caller is locking several keys together, and this request was only an intermediate step of that.
    */
   dropped?(): void;
 }
@@ -147,8 +149,8 @@ export interface Refused extends Waited {
 /** Receives the events of one hold: the time during which a caller has a lock. */
 export interface HoldTelemetry {
   /**
-   * The W3C `traceparent` of the span in which the caller holds the lock. Callers that wait for this lock for 50 ms or
-   * more, in any process, can get it from `Acquired.behind`, so that their spans can link to the holder's span.
+   * Set this to the W3C `traceparent` of the holder's span, so that the spans of waiting callers can link to that span.
+   * A caller in any process that waits for this lock for 50 ms or more can read the value from `Acquired.behind`.
    */
   readonly trace?: string | undefined;
   /**

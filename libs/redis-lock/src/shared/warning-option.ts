@@ -7,8 +7,9 @@ import { throwInvalidOption } from './invalid-option.js';
  * - `'off'` neither logs nor emits it.
  * - `'throw'` does what `'warn'` does, and also fails the startup or the call.
  *
- * The key `misuse` sets the action for all unlisted warnings about mistakes in your code or configuration. Some costly
- * mistakes, such as `DUPLICATE_IDEMPOTENT_KEY`, throw even with `misuse: 'warn'`. To change that, list their own code.
+ * Some warnings are about mistakes in your code or configuration. The key `misuse` sets the action for all of those
+ * that you don't list by code. Some costly mistakes, such as `DUPLICATE_IDEMPOTENT_KEY`, throw even with `misuse:
+ * 'warn'`. To change the action for such a mistake, list its code.
  */
 export type LockWarningActions = { misuse?: 'warn' | 'throw' } & {
   [Code in LockWarningCode]?: Code extends LockMisuseCode ? 'warn' | 'off' | 'throw' : 'warn' | 'off';

@@ -10,8 +10,8 @@ export interface LockDetails {
   /** What kind of lock it is; undefined if the key is free and has no waiters. */
   readonly kind: 'lock' | 'semaphore' | 'readWrite' | undefined;
   /**
-   * True if the store can't tell whether this key is a semaphore or a read/write lock that only readers hold. In that
-   * case, `kind` and each holder's `mode` say `semaphore`, which may be wrong.
+   * True if `kind` may be wrong. The store can't always tell a semaphore from a read/write lock that only readers hold.
+   * When it can't, `kind` and each holder's `mode` say `semaphore`, although the key may be a read/write lock.
    */
   readonly isKindUnknown?: true;
   /** All holders. Callers of one process that read together are a single holder. */
@@ -29,9 +29,11 @@ export interface LockDetails {
    */
   readonly permits: number | undefined;
   /**
-   * How much longer the option `minHold` keeps the key locked after its release, in ms. Undefined if `minHold` isn't
-   * keeping the key locked, or if the key has holders. For a semaphore, it's the longest such time among its permits,
-   * and other permits may be free.
+   * The option `minHold` can keep a key locked for a while after its release. This is how much of that time is left, in
+   * ms. Undefined if `minHold` isn't keeping the key locked, or if the key has holders.
+   *
+   * In a semaphore, `minHold` keeps each released permit unavailable separately. The value is then the longest time
+   * left for any permit, and other permits may already be free.
    */
   readonly restMs: number | undefined;
   /**
@@ -40,8 +42,8 @@ export interface LockDetails {
    */
   readonly restingPermits?: number;
   /**
-   * True if the key has no holder, but stays locked for another process to join. That happens when the holder has
-   * called `serialize({ keep })` and released the lock, and no process has called `join` yet.
+   * True if the key has no holder, but stays locked until another process takes the lock over. A holder arranges that
+   * by calling `serialize({ keep })` and then releasing the lock. The other process takes over by calling `join`.
    */
   readonly handedOff: boolean;
 }

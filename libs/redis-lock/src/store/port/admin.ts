@@ -53,8 +53,8 @@ export interface LockDescription {
   /** The total number of permits, as the latest caller specified it. Undefined for a plain lock, or if unknown. */
   readonly limit: number | undefined;
   /**
-   * How much longer `minHold` keeps the key locked after its release, in ms. Undefined unless `minHold` is the only
-   * thing that keeps the key locked.
+   * The option `minHold` can keep a key locked for a while after its release. This is how much of that time is left, in
+   * ms. Undefined unless `minHold` is the only thing that keeps the key locked.
    */
   readonly restMs: number | undefined;
   /**
@@ -124,11 +124,11 @@ export interface ListReply {
 export interface ForceCommand {
   readonly key: string;
   /**
-   * The ID of the one holder or waiter to remove. For a semaphore or a read/write lock, the special ID `minHold` frees
-   * all released permits that `minHold` still keeps unavailable.
+   * The ID of the one holder or waiter to remove. If it's absent, the store removes all holders. The store then also
+   * frees a key that has no holder, but is kept locked by `minHold` or `handOff`.
    *
-   * If `member` is absent, the store removes all holders. It then also frees a key that stays locked without a holder,
-   * because of `minHold` or `handOff`.
+   * With a semaphore or a read/write lock, the option `minHold` keeps permits unavailable for a while after their
+   * release. If `member` is the string `minHold`, the store frees all of those permits.
    */
   readonly member?: string | undefined;
   /** The operator or process that forces the release. */

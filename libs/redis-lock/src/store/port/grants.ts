@@ -1,8 +1,9 @@
 import type { Share } from './shares.js';
 
 /**
- * How long a waiter has to confirm a lock that the store has passed to it (a grant), in ms. The waiter confirms by
- * renewing the lock. If it doesn't do so in time, the grant expires.
+ * How long a waiter has to confirm that it has taken a lock, in ms. When a queued waiter's turn comes, the store passes
+ * the lock to that waiter provisionally (a grant). The waiter confirms by renewing the lock. Without a confirmation in
+ * this time, the grant expires.
  */
 export const GRANT_CONFIRM_MS = 3_000;
 
@@ -37,8 +38,8 @@ export interface ForcedNotice {
   /** The operator or process that forced the release. */
   readonly by: string;
   /**
-   * True if the forced release removed a waiter from the queue. False if it removed a holder. That holder may have only
-   * just been given the lock, and not know it yet.
+   * Whom the forced release removed: true for a waiter in the queue, false for a holder. A waiter counts as a holder as
+   * soon as the store has passed it the lock, even if the waiter doesn't know that yet.
    */
   readonly wasQueued: boolean;
 }
@@ -51,8 +52,9 @@ export interface GrantListener {
   /** Your store calls this when it has passed a lock to one of this client's queued waiters. */
   granted(grant: Grant): void;
   /**
-   * Your store calls this when a key may have become free, so that the waiter with the ID `hint.member` tries again.
-   * It's only for stores that set `GrantInbox.wakes`, which wake waiters instead of passing the lock to them.
+   * Tells the waiter with the ID `hint.member` to try to acquire the lock again. Your store calls this when the key may
+   * have become free. It's only for a store that never passes a lock to the next waiter itself, and declares that with
+   * `GrantInbox.wakes`.
    */
   freed?(hint: Pick<Grant, 'key' | 'member'>): void;
   /**
@@ -80,14 +82,18 @@ export interface GrantInbox {
    */
   readonly usable: boolean;
   /**
-   * Set this to true if your store never passes a lock to a waiter, and only tells waiters when to try again, through
-   * `GrantListener.freed`. The store then remembers the waiters that call `acquire` with `queue`, but keeps no order
-   * among them. The waiters also keep polling. Absent means false.
+   * Normally, a store passes a released lock to the next waiter in the queue. Set this to true if your store never does
+   * that, and only tells waiters when to try again. Absent means false.
+   *
+   * With true, your store must remember each waiter that calls `acquire` with `queue` set, in no particular order. When
+   * the key may have become free, call `GrantListener.freed` to make a waiter try again. The waiters also keep polling
+   * your store.
    */
   readonly wakes?: boolean;
   /**
-   * A number that your store must change whenever it replaces a connection. A reply that arrived before the number
-   * changed doesn't prove that the store's notifications still reach this client.
+   * A number that marks reconnections: your store must change it whenever it replaces a connection. The store's
+   * notifications may stop reaching this client when a connection is replaced. So a reply from before the number
+   * changed doesn't prove that notifications still arrive.
    */
   readonly generation: number;
   /** Opens the inbox, or checks that it's still open. */

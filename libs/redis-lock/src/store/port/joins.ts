@@ -6,11 +6,13 @@ import type { RenewReply } from './locks.js';
  */
 export interface JoinStore {
   /**
-   * Adds another owner, with the ID `command.member`, to the lock that is held under the fencing token `command.token`.
-   * Replies `gone` if the lock isn't held under that token.
+   * Lets another process join a lock that is already held, so that both hold it together. `command.token` is the
+   * fencing token of that lock, and `command.member` is the ID of the new owner. Replies `gone` if the lock isn't held
+   * under that token.
    * - The new owner gets its own lease (expiry time) and the same token.
    * - If the same owner joins again, its lease is extended.
-   * - If the lock was passed to a waiter that hasn't confirmed it yet, joining confirms it.
+   * - A lock that the store passes to a queued waiter is provisional until the waiter confirms it. A join counts as
+   *   that confirmation.
    * - The lock is free once its last owner has released it.
    */
   join?(command: JoinCommand): Promise<RenewReply>;

@@ -7,7 +7,8 @@ export interface PeerStore {
 /** Publish/subscribe between clients. A message may get lost or arrive twice, and isn't kept for later subscribers. */
 export interface LockPeers {
   /**
-   * Subscribes to some channels, until the subscription is closed. If it throws, the subscription counts as refused.
+   * Subscribes `listener` to the messages that clients publish on `channels`, until the returned subscription is
+   * closed. If this method throws, the subscription counts as refused, which means that no message will ever arrive.
    */
   listen(channels: readonly [string, ...string[]], listener: PeerListener): PeerSubscription;
 
@@ -19,9 +20,15 @@ export interface LockPeers {
 export interface PeerListener {
   /** Call this with each message that arrives. */
   heard(message: string): void;
-  /** Call this each time the subscription opens or reopens. Messages from before may have been lost. */
+  /**
+   * Your store calls this each time the subscription to other clients' messages opens or reopens. The call tells the
+   * subscriber that earlier messages may have been lost.
+   */
   opened?(): void;
-  /** Call this if the store isn't allowed to pass messages, so that none will ever arrive. */
+  /**
+   * Your store calls this if it isn't allowed to pass messages between clients. The call tells the subscriber that no
+   * message will ever arrive.
+   */
   refused?(): void;
 }
 

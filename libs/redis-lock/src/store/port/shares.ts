@@ -7,12 +7,12 @@ export interface ShareStore {
   holders?(key: string): Promise<Holders>;
 
   /**
-   * Reduces a holder's permits to one, and passes the freed permits to the waiters in the queue. That's how a write
-   * lock is downgraded to a read lock. Returns false if `command.member` isn't a holder. Calling it again has no
-   * effect.
+   * Downgrades a write lock to a read lock. A writer holds all of the lock's permits, and a reader holds one. So this
+   * method reduces a holder's permits to one, and passes the freed permits to the waiters in the queue. Returns false
+   * if `command.member` isn't a holder. Calling it again has no effect.
    *
-   * Afterwards, the store must accept `renew` and `release` for this holder with either the old or the new number of
-   * permits in `share`.
+   * Later `renew` and `release` commands for this holder may have either the old or the new number of permits in
+   * `share`. The store must accept both.
    */
   reduce?(command: ReduceCommand): Promise<boolean>;
 }
@@ -36,11 +36,11 @@ export interface Share {
 }
 
 /**
- * For a semaphore or a read/write lock: how many numbers a store must leave unused after each fencing token that it
- * issues. The client that got the token uses these numbers as tokens for other callers in its own process. More numbers
- * are reserved than for a plain lock, because acquiring permits costs the store more.
+ * The gap that a store must leave between the fencing tokens of a semaphore or a read/write lock: after issuing a
+ * token, skip this many numbers. A client can let further callers in its own process use the permits that it has
+ * acquired, without asking the store. The client uses the skipped numbers as tokens for those callers.
  */
-export const RESERVED_SHARE_TOKENS = 64;
+export const RESERVED_SHARE_TOKENS = 64; // More than for a plain lock: acquiring permits costs the store more.
 
 /** The arguments of {@link LockStore.reduce}. */
 export interface ReduceCommand {
