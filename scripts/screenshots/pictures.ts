@@ -25,6 +25,10 @@ const STUCK = '#/lock/stock%3A4711';
 
 /** A sale in which a node dies. */
 const burst: Picture['before'] = async (page) => {
+  // The previous picture's burst may still be saving its orders, and the demo starts no other burst until then.
+  if (await page.getByText('Users are arriving').isVisible()) {
+    await page.getByText('has stopped after its').waitFor({ timeout: 120_000 });
+  }
   await page.getByRole('button', { name: 'Start the burst' }).click();
   await page
     .getByRole('figure', { name: 'Orders a second' })
