@@ -107,7 +107,8 @@ export interface AcquireTelemetry {
   /**
    * Called when a request for a lock ends because the caller no longer needs the lock. That happens in two cases:
    * - An idempotent call has found the stored result of an earlier call, so it has no work to run.
-   * - The caller is locking several keys together, and this request was only an intermediate step of that.
+   * - The caller is locking several keys together, and this attempt at one of the keys ended without the lock. The call
+   *   as a whole may still try again.
    */
   dropped?(): void;
 }

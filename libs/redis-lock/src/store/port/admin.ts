@@ -63,8 +63,8 @@ export interface LockDescription {
    */
   readonly restingPermits?: number;
   /**
-   * True if the holder has left through `LockStore.handOff`, which keeps the key locked for another process, and no
-   * process has joined the lock yet.
+   * True if the holder has ended its hold with `LockStore.handOff`, which keeps the key locked for another process, and
+   * no process has taken the lock over with `LockStore.join` yet.
    */
   readonly handedOff: boolean;
 }
