@@ -105,7 +105,7 @@ export interface AcquireTelemetry {
   /** The caller doesn't get the lock. */
   refused?(how: Refused): void;
   /**
-   * Called when a request for a lock ends because the caller no longer needs the lock. That happens in two cases:
+   * Called when a request for a lock ends without the lock, although that isn't a failure of the call. For example:
    * - An idempotent call has found the stored result of an earlier call, so it has no work to run.
    * - The caller is locking several keys together, and this attempt at one of the keys ended without the lock. The call
    *   as a whole may still try again.
